@@ -250,6 +250,35 @@ func TestAnOpenReceiptOfAnotherSpellingIsBilledAtItsActualCost(t *testing.T) {
 	})
 }
 
+func TestAnOpenReceiptOfTheOnlySpellingKeepsItsEstimate(t *testing.T) {
+	runPlans(t, 3, customerPlan, func(t *testing.T, c *planCluster) {
+		var receipt string
+		restoreSeparateCounts(c, customerPlan, func(n *testcluster.Node) {
+			r := byWorker("acme", 50)
+			r.Receipt = true
+			receipt = wantLeft(t, n, r, 50).Receipt
+		})
+		n := c.first()
+		wantLeft(t, n, byMiddleware("acme", 1), 49)
+		testkit.Value(n.Settle(t.Context(), receipt, 20))
+		wantLeft(t, n, byMiddleware("acme", 1), 78)
+		wantListed(t, n, policy.UsageQuery{}, "acme:22?")
+	})
+}
+
+func TestAMovedPeriodKeepsItsEnd(t *testing.T) {
+	plan := strings.Replace(customerPlan, "rate: 100/month", "rate: 100/10h, align: first", 1)
+	runPlans(t, 1, plan, func(t *testing.T, c *planCluster) {
+		restoreSeparateCounts(c, plan, func(n *testcluster.Node) { wantLeft(t, n, byWorker("acme", 5), 95) })
+		time.Sleep(time.Hour)
+		n := c.first()
+		if d := wantLeft(t, n, byWorker("acme", 1), 94); d.ResetAfter.Round(time.Hour) != 9*time.Hour {
+			t.Errorf("the period ends in %v, want 9h", d.ResetAfter)
+		}
+		wantListed(t, n, policy.UsageQuery{}, "acme:6?")
+	})
+}
+
 func TestARepeatOfACallWithAnotherSpellingCountsOnce(t *testing.T) {
 	runPlans(t, 3, customerPlan, func(t *testing.T, c *planCluster) {
 		check := byWorker("acme", 5)

@@ -200,6 +200,12 @@ func (d *draft) receive(t *durable.Transfer) error {
 	if err := d.fillResults(false); err != nil {
 		return err
 	}
+	var unopened []int
+	for i := range d.durableCharges {
+		if missing[i] > 0 && d.limits[i].End <= d.now.Wall {
+			unopened = append(unopened, i)
+		}
+	}
 	for chain := range d.chains {
 		if !slices.ContainsFunc(chain, func(i int) bool { return missing[i] > 0 }) {
 			continue
@@ -213,6 +219,9 @@ func (d *draft) receive(t *durable.Transfer) error {
 	}
 	if err := d.runTransfer(1); err != nil {
 		return err
+	}
+	for _, i := range unopened {
+		d.endPeriodAt(i, t.Periods[i].End)
 	}
 
 	for i, c := range d.durableCharges {
@@ -230,6 +239,29 @@ func (d *draft) receive(t *durable.Transfer) error {
 		d.setTicket(ticketApplied, nil)
 	}
 	return nil
+}
+
+// endPeriodAt gives the period that a transfer has opened for the call's limit i the end of the source's. The two
+// differ if the period began with the key's first call, or before a change of the billing day.
+func (d *draft) endPeriodAt(i int, end int64) {
+	c := &d.call.Charges[i]
+	key := c.ID(d.call.Subject)
+	counter := d.get(key)
+	if !counter.Exists() || counter.End == end {
+		return
+	}
+
+	info, hasInfo := periodInfoOf(counter)
+	if c.Limit.Align == limiter.AlignFirst {
+		info.Start = min(end-int64(c.Limit.Period), info.Start)
+	}
+	info.End = end
+	info.hasKey = false // the next check stores the key for the new end
+	counter = counter.withWindow(limiter.Window{Used: counter.Units, End: end})
+	if hasInfo {
+		counter = counter.withPeriodInfo(info)
+	}
+	d.setAndPin(key, counter)
 }
 
 // release subtracts what the destination has received, and the source still counts.

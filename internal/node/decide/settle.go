@@ -130,6 +130,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 
 	e.joinSettlements(parts)
 	e.sendSettlements(ctx, r, parts)
+	e.noteSettled(r)
 
 	// Events are published even if another part has failed. When the caller repeats the settlement, the
 	// parts that have succeeded will cross no threshold.

@@ -137,8 +137,8 @@ func (e *Engine) unite(ctx context.Context, set *policy.Set, u *union, bits poli
 		outcome := e.moveCounts(ctx, set, &u.applied, other)
 		complete = complete && outcome == movedAll
 		switch {
-		case outcome == cooling:
-			return other // a ban or a pause cannot move, so it denies the request where it is
+		case outcome == staysAtSource:
+			return other
 		case outcome == notMoved && other == k.Written:
 			decides = other // it may still have this caller's counts, and the counted key would admit them again
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/intent"
+	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,8 +26,9 @@ const (
 	// movedSome means that the destination has all that can move now, and that the source must be asked again.
 	movedSome
 	notMoved
-	// cooling means that the source is banned or paused. Its counts move once that has ended.
-	cooling
+	// staysAtSource means that the source must decide the request, because it has a ban, a pause or open receipts.
+	// Its counts move once those have ended.
+	staysAtSource
 )
 
 // moveCounts moves what a's policy has counted under the key from to a's key.
@@ -39,13 +41,12 @@ func (e *Engine) moveCounts(ctx context.Context, set *policy.Set, a *policy.Appl
 	source := new(*destination)
 	source.applied.Key = from
 
-	peek := newPart(limiter.Peek, &source.applied, e.counterSubject(&source.request, &source.applied, false))
-	peek.call.Patient = true
+	peek := e.peekAt(source)
 	err = e.send(ctx, time.Time{}, peek)
 	isPartial := func(r limiter.Result) bool { return !r.Source.Whole() }
 	switch {
 	case err == nil && slices.ContainsFunc(peek.results, func(r limiter.Result) bool { return r.Cooling }):
-		return cooling
+		return staysAtSource
 	case err != nil || slices.ContainsFunc(peek.results, isPartial):
 		return notMoved
 	}
@@ -61,6 +62,9 @@ func (e *Engine) moveCounts(ctx context.Context, set *policy.Set, a *policy.Appl
 	outcome := movedAll
 	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
 		outcome = max(outcome, e.transfer(ctx, source, destination, chunk))
+		if outcome == staysAtSource {
+			break
+		}
 	}
 	return outcome
 }
@@ -105,6 +109,9 @@ func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limi
 			limits[i].Anchor = int(o.Anchor)
 		}
 	}
+	if outcome == movedSome && e.mayAwaitReceipts(ctx, destination) {
+		return staysAtSource
+	}
 	if slices.Max(units) == 0 {
 		return outcome
 	}
@@ -126,4 +133,35 @@ func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limi
 	}
 	e.options.Router.ReturnTicket(&receive.call)
 	return outcome
+}
+
+// mayAwaitReceipts reports whether a source with open receipts may go on deciding. Their estimates cannot move, so
+// the destination would admit that much more. The source has the key's whole count only while the destination
+// is unused. And a busy key always has open receipts, so the wait ends with those that the source had at first.
+func (e *Engine) mayAwaitReceipts(ctx context.Context, destination *lookup) bool {
+	if e.options.Spellings.Age() > limiter.ReceiptLife {
+		return false
+	}
+	peek := e.peekAt(destination)
+	mayBeUsed := func(r limiter.Result) bool { return r.ResetAfter > 0 || !r.Source.Whole() }
+	return e.send(ctx, time.Time{}, peek) == nil && !slices.ContainsFunc(peek.results, mayBeUsed)
+}
+
+// peekAt returns a peek of l's counters that starts no cooldown.
+func (e *Engine) peekAt(l *lookup) *part {
+	peek := newPart(limiter.Peek, &l.applied, e.counterSubject(&l.request, &l.applied, false))
+	peek.call.Patient = true
+	return peek
+}
+
+// noteSettled makes the node look at the spellings of all keys again, if r may have charged one that has moved.
+// An owner keeps the estimates only of the receipts that it has recorded.
+func (e *Engine) noteSettled(r *receipt.Receipt) {
+	s := e.options.Spellings
+	isUnrecorded := func(p receipt.Part) bool {
+		return !p.Recorded && slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return l.Durable })
+	}
+	if s.WereSeparate() && s.MayBeSeparateAt(r.CheckedAt()) && slices.ContainsFunc(r.Parts, isUnrecorded) {
+		s.ForgetUnited()
+	}
 }

@@ -24,6 +24,8 @@ type Tracker struct {
 	asWritten atomic.Bool
 	// united is nil until the node has looked at a key.
 	united atomic.Pointer[keySet]
+	// forgotten counts the calls of ForgetUnited.
+	forgotten atomic.Int64
 
 	mu sync.Mutex // serializes changes of separate and asWritten
 }
@@ -44,6 +46,11 @@ func (t *Tracker) WereSeparate() bool { return t.separate.Load() != 0 && !t.AsWr
 // Age returns the time since spellings may last have been counted separately. It is valid if WereSeparate is true.
 func (t *Tracker) Age() time.Duration {
 	return time.Duration(max(t.options.Now()-t.separate.Load(), 0)) * time.Millisecond
+}
+
+// MayBeSeparateAt reports whether spellings may still have been counted separately at a time in Unix ns.
+func (t *Tracker) MayBeSeparateAt(wall int64) bool {
+	return wall/int64(time.Millisecond) <= t.separate.Load()
 }
 
 // SetAsWritten says whether a member runs release 0.7.

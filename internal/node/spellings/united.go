@@ -28,7 +28,8 @@ var seed = maphash.MakeSeed()
 
 // MarkOf returns the mark of k. Take it before looking at the key, so that a change meanwhile makes it void.
 func (t *Tracker) MarkOf(k *Key) Mark {
-	hash := maphash.Comparable(seed, [2]int64{t.separate.Load(), int64(bits.Len64(uint64(t.Age() / firstRound)))})
+	round := int64(bits.Len64(uint64(t.Age() / firstRound)))
+	hash := maphash.Comparable(seed, [3]int64{t.separate.Load(), round, t.forgotten.Load()})
 	for _, text := range [...]string{k.Policy, k.Counted, k.Written} {
 		hash = bits.RotateLeft64(hash, 17) ^ maphash.String(seed, text)
 	}
@@ -64,6 +65,9 @@ func (t *Tracker) SetUnited(m Mark) {
 		moving = bucket[i].Swap(moving)
 	}
 }
+
+// ForgetUnited makes all marks void.
+func (t *Tracker) ForgetUnited() { t.forgotten.Add(1) }
 
 // keySet has the marks of up to half a million keys, in 4 MiB.
 type keySet [1 << 16][8]atomic.Uint64
