@@ -67,6 +67,8 @@ type Header struct {
 // Policy describes a policy that has quotas or was reset.
 type Policy struct {
 	Name string `json:"name"`
+	// Key is the policy's key. It is empty if the policy has none, and nil if it is unknown, as in a file of release 0.7.
+	Key []string `json:"key,omitzero"`
 	// ResetVersion and ResetNode identify the latest reset of the whole policy, if any.
 	ResetVersion uint64  `json:"reset_version,string,omitempty"`
 	ResetNode    string  `json:"reset_node,omitempty"`

@@ -85,6 +85,12 @@ func isClaim(s source) bool   { return s.kind == policy.KeyJWT }
 // sourceEdit is a source, and the one that takes its place and reads the same field.
 type sourceEdit struct{ old, now source }
 
+// KeepsKey reports whether a policy with the key now reads the same fields of a request as one with old.
+func KeepsKey(old, now []string) bool {
+	_, sameSources := pairSources(old, now)
+	return sameSources
+}
+
 // pairSources matches each source in the entries old with its successor in now. ok is false if one has
 // none, so that requests get their values from elsewhere. A further source at the end of an entry does
 // not count, because it is read only if the others have no value.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -48,12 +49,16 @@ func (c *coordinator) quotaLimits() map[string][]backupfile.Limit {
 	return all
 }
 
-func describePolicies(limits map[string][]backupfile.Limit, resets map[string]overrideindex.Reset) (policies []backupfile.Policy) {
+func describePolicies(set *policy.Set, limits map[string][]backupfile.Limit, resets map[string]overrideindex.Reset) (policies []backupfile.Policy) {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(limits)), maps.Keys(resets))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		reset := resets[name]
-		policies = append(policies, backupfile.Policy{Name: name, ResetVersion: reset.Counter, ResetNode: reset.Node, Limits: limits[name]})
+		described := backupfile.Policy{Name: name, ResetVersion: reset.Counter, ResetNode: reset.Node, Limits: limits[name]}
+		if p, err := set.Policy(name); err == nil && len(described.Limits) > 0 {
+			described.Key = append([]string{}, p.Key...) // not nil, which means unknown
+		}
+		policies = append(policies, described)
 	}
 	return policies
 }
@@ -119,9 +124,26 @@ func unmatchedLimits(then []backupfile.Policy, now map[string][]backupfile.Limit
 		for _, l := range p.Limits {
 			if !slices.ContainsFunc(now[p.Name], func(current backupfile.Limit) bool { return current.Tag == l.Tag }) {
 				warnings = append(warnings, fmt.Sprintf(
-					"limit %q of policy %q was removed or renamed, or has another algorithm or period: its counts apply only if it returns, or if the renamed limit has `counter: %s`", l.Name, p.Name, l.Name))
+					"limit %q of policy %q was removed or renamed, or has another algorithm, period or align: its counts apply only if it returns, or if the renamed limit has `counter: %s`", l.Name, p.Name, l.Name))
 			}
 		}
 	}
 	return slices.Compact(warnings)
+}
+
+// changedKeys warns of each policy of a backup whose counts are under keys that requests no longer get.
+func changedKeys(then []backupfile.Policy, now *policy.Set) (warnings []string) {
+	for _, p := range then {
+		current, err := now.Policy(p.Name)
+		if err != nil || p.Key == nil || configdiff.KeepsKey(p.Key, current.Key) {
+			continue
+		}
+		former := fmt.Sprintf("the key %q", p.Key)
+		if len(p.Key) == 0 {
+			former = "no `key`"
+		}
+		warnings = append(warnings, fmt.Sprintf(
+			"policy %q has another key than in the backup: clients whose key is different now get their counts only if it has %s again", p.Name, former))
+	}
+	return warnings
 }

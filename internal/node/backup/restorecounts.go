@@ -26,6 +26,7 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, summary backu
 	limits := r.quotaLimits() // including those of the restored overrides
 	r.storage = newStorage(r.manifest.Policies, limits)
 	r.report.Warnings = append(r.report.Warnings, unmatchedLimits(r.manifest.Policies, limits)...)
+	r.report.Warnings = append(r.report.Warnings, changedKeys(r.manifest.Policies, r.node.Policies())...)
 	var sorted []backupfile.Entry
 	var failed error
 	restoreSorted := func() {

@@ -67,7 +67,7 @@ func (c *coordinator) manifest(resets map[string]overrideindex.Reset) *backupfil
 		Header: backupfile.Header{
 			Created: time.Unix(0, now).UTC(), Release: n.Release, Nodes: len(c.owners.names()), Identity: n.Identity.Check(),
 		},
-		Policies: describePolicies(c.quotaLimits(), resets),
+		Policies: describePolicies(n.Policies(), c.quotaLimits(), resets),
 	}
 	entries := n.Index.All()
 	slices.SortFunc(entries, func(a, b *overrideindex.Entry) int {
