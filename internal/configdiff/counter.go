@@ -48,6 +48,8 @@ type Counter struct {
 	Terms map[string]string `json:"terms,omitempty"`
 	// StartOver is that of the policy. A data directory does not store it.
 	StartOver string `json:"start_over,omitempty"`
+	// Removed is set in a [History] while the node has neither the counter nor one in its place.
+	Removed bool `json:"removed,omitempty"`
 
 	limit limiter.Limit
 }
@@ -197,6 +199,29 @@ func kindOf(l *limiter.Limit) string {
 		return fmt.Sprintf("algorithm %v, period %s, unit %s", l.Algorithm, spec.Period, spec.Unit)
 	}
 	return fmt.Sprintf("algorithm %v, period %s", l.Algorithm, spec.Period)
+}
+
+// lifetime is the period of a quota that never starts again.
+const lifetime = "lifetime"
+
+// periodText returns the period in c.Kind, or "". That of a calendar is a word, and any other a duration.
+func (c *Counter) periodText() string {
+	_, rest, _ := strings.Cut(c.Kind, ", period ")
+	period, _, _ := strings.Cut(rest, ",")
+	return period
+}
+
+// requirements returns the settings, besides its name, that a limit needs to have the counts of c.
+func (c *Counter) requirements() string {
+	is := func(a limiter.Algorithm) bool { return strings.HasPrefix(c.Kind, fmt.Sprintf("algorithm %v,", a)) }
+	hasWindows := is(limiter.Quota) || is(limiter.FixedWindow)
+	switch period := c.periodText(); {
+	case !hasWindows || period == lifetime:
+		return c.Kind
+	case strings.ContainsAny(period, "0123456789"):
+		return c.Kind + ", align first or epoch"
+	}
+	return c.Kind + ", align calendar"
 }
 
 // IsDurableQuota reports whether c is that of a durable quota. c must come from [Counters].

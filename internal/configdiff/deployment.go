@@ -18,8 +18,8 @@ type Deployment struct {
 	// Settings are those that can certainly change the values of keys. They are nil if the node has
 	// no such settings, as in a Go program, or if they are unknown.
 	Settings []Setting `json:"settings,omitempty"`
-	// Previous is the deployment before the latest change of the durable counters, or nil. It has no Previous.
-	Previous *Deployment `json:"previous,omitempty"`
+	// History has the deployments before this one.
+	History History `json:"history,omitempty"`
 	// Unchecked is set until the node has compared the deployment with those of the other members.
 	Unchecked bool `json:"unchecked,omitempty"`
 }
@@ -41,6 +41,21 @@ func (d *Deployment) ids() map[uint64]bool {
 
 // Policies returns the names of the policies that have durable counters.
 func (d *Deployment) Policies() []string { return slices.Sorted(maps.Keys(byPolicy(d.Counters))) }
+
+// Only returns d with the durable counters of the given policies. Of the others, it keeps the ids.
+func (d *Deployment) Only(policies []string) *Deployment {
+	part := *d
+	part.Counters = nil
+	part.InMemory = slices.Clone(d.InMemory)
+	for _, c := range d.Counters {
+		if slices.Contains(policies, c.Policy) {
+			part.Counters = append(part.Counters, c)
+		} else {
+			part.InMemory = append(part.InMemory, c.id())
+		}
+	}
+	return &part
+}
 
 // SameAs reports whether every key has the same durable counters in d and in other.
 func (d *Deployment) SameAs(other *Deployment) bool {

@@ -83,11 +83,8 @@ func lossOf(old *Counter, was, now policyCounters) *Loss {
 			Fix:     fmt.Sprintf("if the policy was renamed, name it %q again; if it was left out, put it back", old.Policy),
 		}
 	}
-	if _, sameSources := pairSources(old.Key, now[0].Key); !sameSources {
-		return &Loss{
-			Problem: "the policy's key has changed, so clients get new keys that start from zero",
-			Fix:     fmt.Sprintf("clients whose key is different now get their counts back with the former key, %q", old.Key),
-		}
+	if !KeepsKey(old.Key, now[0].Key) {
+		return changedKey(old)
 	}
 	if renamed := newName(old, was, now); renamed != "" {
 		return &Loss{
@@ -192,7 +189,7 @@ func lossInTier(old *Counter, tier string, now policyCounters) *Loss {
 	case kept == nil:
 		return &Loss{
 			Problem: fmt.Sprintf("the keys of tier %s start from zero", tier),
-			Fix:     fmt.Sprintf("keep the tier %s, selected by %s, with the limit %s, %s", tier, old.TierBy, old.Name, old.Kind),
+			Fix:     fmt.Sprintf("keep the tier %s, selected by %s, with the limit %s, %s", tier, old.TierBy, old.Name, old.requirements()),
 		}
 	case old.Durable && !kept.Durable:
 		return notDurable()
@@ -200,10 +197,18 @@ func lossInTier(old *Counter, tier string, now policyCounters) *Loss {
 	return nil
 }
 
+func changedKey(old *Counter) *Loss {
+	fix := fmt.Sprintf("clients whose key is different now get their counts back with the former key, %q", old.Key)
+	if len(old.Key) == 0 {
+		fix = "the policy had no `key`, so remove that setting to keep the counts"
+	}
+	return &Loss{Problem: "the policy's key has changed, so clients get new keys that start from zero", Fix: fix}
+}
+
 func missingLimit(old *Counter) *Loss {
 	return &Loss{
 		Problem: everyKey,
-		Fix:     fmt.Sprintf("give the policy a limit with the name or counter %s, %s", old.Counter, old.Kind),
+		Fix:     fmt.Sprintf("give the policy a limit with the name or counter %s, %s", old.Counter, old.requirements()),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 )
 
 // Renewal is a certain loss after which the keys are counted again, by a counter that lacks their
@@ -12,10 +13,13 @@ import (
 type Renewal struct {
 	// Loss has a Counter. Its StartOver is empty if the change is meant, or is an undo.
 	Loss
-	// From is the deployment that has the lost counter.
+	// From is the deployment that has the lost counter, or has removed it.
 	From *Deployment
-	// Undo is set if the node returns to a deployment that it, or another member, has had.
+	// Undo is set if the node returns to counters that it, or another member, has had.
 	Undo bool
+	// MayUndo is set if it returns to counters from before the latest change. That is an undo only if they
+	// still have usage: see [Renewal.UndoIfUsed].
+	MayUndo bool
 
 	successors []*Counter
 }
@@ -25,8 +29,29 @@ type Renewal struct {
 func (r *Renewal) Concerns(tag uint64) bool {
 	id := (&Counter{Policy: r.Policy, Tag: tag}).id()
 	isSuccessor := func(to *Counter) bool { return to.id() == id }
-	isExplained := r.From.ids()[id] || slices.ContainsFunc(r.successors, isSuccessor) || (r.From.Previous != nil && r.From.Previous.ids()[id])
+	hadIt := func(past Past) bool { return past.ids()[id] }
+	isExplained := r.From.ids()[id] || slices.ContainsFunc(r.successors, isSuccessor) || slices.ContainsFunc(r.From.History, hadIt)
 	return tag == r.Counter.Tag || !isExplained
+}
+
+// Policies returns the names of those whose usage decides about r.
+func (r *Renewal) Policies() []string {
+	names := []string{r.Policy}
+	if r.MayUndo {
+		for _, to := range r.successors {
+			names = append(names, to.Policy)
+		}
+	}
+	return names
+}
+
+// UndoIfUsed makes r an undo if it may be one, and a counter to which it returns has usage in an open period.
+func (r *Renewal) UndoIfUsed(isUsed func(*Counter) bool) {
+	if r.MayUndo && slices.ContainsFunc(r.successors, isUsed) {
+		r.MayUndo = false
+		r.Undo = true
+		r.adviseUndo()
+	}
 }
 
 // Protected returns the losses that the protected policies of d forbid.
@@ -59,8 +84,8 @@ func (p *Proposal) Renewals(own *Deployment, others []*Deployment) (all []Renewa
 	now := byPolicy(p.counters)
 	for _, stage := range p.stages() {
 		c := comparison{Proposal: stage, now: now, seen: make(map[*Deployment]*difference)}
-		for _, r := range c.renewals(own, c.ownSuccessors) {
-			r.Undo = c.returnsTo(own.Previous, &r)
+		for _, r := range slices.Concat(c.renewals(own, c.ownSuccessors), c.lateRenewals(own, c.similarSuccessors)) {
+			c.findUndo(own.History, &r)
 			all = append(all, r)
 		}
 
@@ -69,11 +94,13 @@ func (p *Proposal) Renewals(own *Deployment, others []*Deployment) (all []Renewa
 			successors = c.successorsInPolicy
 		}
 		for _, other := range others {
-			for _, r := range c.renewals(other, successors) {
+			for _, r := range slices.Concat(c.renewals(other, successors), c.lateRenewals(other, successors)) {
 				if slices.ContainsFunc(witnesses, func(d *Deployment) bool { return c.hasSuccessors(d, &r) }) {
 					continue
 				}
-				r.Undo = slices.ContainsFunc(witnesses, func(d *Deployment) bool { return c.returnsTo(d.Previous, &r) })
+				for _, d := range witnesses {
+					c.findUndo(d.History, &r)
+				}
 				all = append(all, r)
 			}
 		}
@@ -87,12 +114,12 @@ func (p *Proposal) Renewals(own *Deployment, others []*Deployment) (all []Renewa
 
 // advise says in r what the operator can do.
 func (p *Proposal) advise(r *Renewal, now map[string]policyCounters) {
+	r.MayUndo = r.MayUndo && !r.Undo && !r.Protected
 	if r.Protected {
 		return // no step allows it
 	}
 	if r.Undo {
-		r.Problem = fmt.Sprintf("the earlier counts of limit %s apply again, without what was used since", r.successors[0].Name)
-		r.Fix = "if you are undoing a mistake, export the usage first, and add it afterwards with `murmurate adjust`"
+		r.adviseUndo()
 		return
 	}
 	if to := r.successors[0]; to.Policy != r.Policy {
@@ -105,6 +132,13 @@ func (p *Proposal) advise(r *Renewal, now map[string]policyCounters) {
 		}
 	}
 	r.Meant = len(r.StartOver) == 0
+}
+
+func (r *Renewal) adviseUndo() {
+	r.Problem = fmt.Sprintf("the earlier counts of limit %s apply again, without what was used since", r.successors[0].Name)
+	r.Fix = "if you are undoing a mistake, export the usage first, and add it afterwards with `murmurate adjust`"
+	r.StartOver = nil
+	r.Meant = false
 }
 
 // comparison compares one stage of a proposal with several deployments.
@@ -168,6 +202,30 @@ func (c *comparison) renewals(d *Deployment, successors func(*Counter, *differen
 	return all
 }
 
+// lateRenewals returns the losses among the counters that d has removed, if they have successors now.
+func (c *comparison) lateRenewals(d *Deployment, successors func(*Counter, *difference) []*Counter) (all []Renewal) {
+	for i := range d.History {
+		past := &d.History[i]
+		if !past.hasRemoved() {
+			continue
+		}
+
+		// A counter that d has was judged when it was added.
+		diff := *c.with(&past.Deployment)
+		diff.fresh = slices.DeleteFunc(slices.Clone(diff.fresh), func(to *Counter) bool { return c.with(d).had[to.id()] })
+		for _, loss := range diff.losses {
+			if !loss.Counter.Removed || loss.uncounted {
+				continue
+			}
+			r := Renewal{Loss: loss, From: d, successors: successors(loss.Counter, &diff)}
+			if len(r.successors) > 0 && !c.hasSuccessors(d, &r) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
 // successorsInPolicy returns the counters of old's policy that take its place.
 func (c *comparison) successorsInPolicy(old *Counter, diff *difference) []*Counter {
 	now := c.now[old.Policy]
@@ -209,18 +267,24 @@ func (c *comparison) ownSuccessors(old *Counter, diff *difference) []*Counter {
 // otherSuccessors returns the counters that take the place of old, which another member has. That may
 // be another service, so a policy with another name must be much like old's.
 func (c *comparison) otherSuccessors(old *Counter, diff *difference) []*Counter {
+	if sharesSome := len(diff.fresh) < len(c.counters); sharesSome {
+		return c.similarSuccessors(old, diff) // the two probably come from one file
+	}
 	if found := c.successorsInPolicy(old, diff); len(found) > 0 {
 		return found
 	}
-	isCopy := func(to *Counter) bool { return differsOnlyInNames(old, to) }
-	if sharesNothing := len(diff.fresh) == len(c.counters); sharesNothing {
-		return diff.freshWhere(isCopy)
-	}
+	return diff.freshWhere(func(to *Counter) bool { return differsOnlyInNames(old, to) })
+}
 
-	// The member has some of this node's limits, so the two probably come from one file.
+// similarSuccessors is like ownSuccessors, where the node has not seen one deploy remove old and add
+// the others. A limit of another policy must then resemble old.
+func (c *comparison) similarSuccessors(old *Counter, diff *difference) []*Counter {
+	if found := c.successorsInPolicy(old, diff); len(found) > 0 {
+		return found
+	}
 	isGone := len(c.now[old.Policy]) == 0
 	return diff.freshWhere(
-		isCopy,
+		func(to *Counter) bool { return differsOnlyInNames(old, to) },
 		func(to *Counter) bool { return isGone && to.Kind == old.Kind },
 		func(to *Counter) bool { return isGone && to.Durable && len(to.Key) > 0 && hasSameKey(old, to) },
 	)
@@ -230,10 +294,7 @@ func differsOnlyInNames(a, b *Counter) bool {
 	return a.Kind == b.Kind && hasSameKey(a, b) && maps.Equal(a.Counts, b.Counts)
 }
 
-func hasSameKey(a, b *Counter) bool {
-	_, sameSources := pairSources(a.Key, b.Key)
-	return sameSources
-}
+func hasSameKey(a, b *Counter) bool { return KeepsKey(a.Key, b.Key) }
 
 // hasSuccessors reports whether d gives keys the successors of r, as the proposal does.
 func (c *comparison) hasSuccessors(d *Deployment, r *Renewal) bool {
@@ -245,7 +306,17 @@ func (c *comparison) hasSuccessors(d *Deployment, r *Renewal) bool {
 	return !slices.ContainsFunc(r.successors, isNew)
 }
 
-// returnsTo reports whether r undoes the change that replaced previous, which may be nil.
-func (c *comparison) returnsTo(previous *Deployment, r *Renewal) bool {
-	return previous != nil && c.hasSuccessors(previous, r) && !c.with(previous).losesIn(r.Policy)
+// findUndo sets r.Undo or r.MayUndo if r returns to a deployment of h.
+func (c *comparison) findUndo(h History, r *Renewal) {
+	for i := range h {
+		past := &h[i]
+		returns := c.hasSuccessors(&past.Deployment, r) && !c.with(&past.Deployment).losesIn(r.Policy)
+		switch {
+		case !returns || slices.Contains(past.UndoneIn, r.Policy):
+		case i == 0:
+			r.Undo = true
+		case slices.ContainsFunc(r.successors, func(to *Counter) bool { return past.mayHaveUsage(to, time.Now()) }):
+			r.MayUndo = true
+		}
+	}
 }

@@ -102,17 +102,26 @@ func recordFrom(stored datadir.Limits, first *configdiff.Deployment) record {
 	// Release 0.7 stored neither the settings nor the other limits, so those are taken to be unchanged.
 	own := configdiff.Deployment{Counters: stored.InForce, InMemory: first.InMemory, Settings: first.Settings}
 	if len(stored.Orphans) > 0 {
-		own.Previous = new(own)
-		own.Previous.Counters = beforeOrphaning(stored)
+		before := own
+		before.Counters = beforeOrphaning(stored)
+		own.History = configdiff.History{{Deployment: before}}
 	}
 	return record{Own: &own}
 }
 
 // beforeOrphaning returns the orphans, and the limits in force that have not taken the place of any.
 func beforeOrphaning(stored datadir.Limits) []configdiff.Counter {
-	counters := slices.Clone(stored.Orphans)
+	takesPlace := func(c, orphan configdiff.Counter) bool {
+		return orphan.Policy == c.Policy && (orphan.Name == c.Name || orphan.Kind == c.Kind)
+	}
+	var counters []configdiff.Counter
+	for _, o := range stored.Orphans {
+		o.Removed = !slices.ContainsFunc(stored.InForce, func(c configdiff.Counter) bool { return takesPlace(c, o) })
+		o.Protected = false // no deploy could lift the protection
+		counters = append(counters, o)
+	}
 	for _, c := range stored.InForce {
-		replaces := func(o configdiff.Counter) bool { return o.Policy == c.Policy && (o.Name == c.Name || o.Kind == c.Kind) }
+		replaces := func(o configdiff.Counter) bool { return takesPlace(c, o) }
 		hasOrphans := func(o configdiff.Counter) bool { return o.Policy == c.Policy }
 		if slices.ContainsFunc(stored.Orphans, hasOrphans) && !slices.ContainsFunc(stored.Orphans, replaces) {
 			counters = append(counters, c)

@@ -46,12 +46,18 @@ func (g *Guard) remember(reports ...report) {
 func latestReports(reports []report) (latest []report) {
 	newestFirst := func(a, b report) int { return cmp.Compare(b.Since, a.Since) }
 	superseded := make(map[string]bool)
+	hasRemovals := make(map[string]bool) // they supersede no counters: another service may have taken the policy over
 	for _, r := range slices.SortedStableFunc(slices.Values(reports), newestFirst) {
 		r.Counters = slices.DeleteFunc(slices.Clone(r.Counters), func(c configdiff.Counter) bool { return superseded[c.Policy] })
+		r.History = r.History.WithoutRemovals(superseded).WithoutRemovals(hasRemovals)
 		for _, name := range slices.Concat(r.Policies(), r.Replaced) {
 			superseded[name] = true
 		}
-		if len(r.Counters) > 0 && len(latest) < maxReports {
+		removals := r.History.Removals()
+		for _, name := range removals {
+			hasRemovals[name] = true
+		}
+		if len(r.Counters)+len(removals) > 0 && len(latest) < maxReports {
 			latest = append(latest, r)
 		}
 	}

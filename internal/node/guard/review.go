@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -42,12 +43,17 @@ func (g *Guard) CheckStart(p configdiff.Proposal) error {
 			"or, if the other nodes are running with the change, with an empty data directory", err)
 	}
 
-	renewals := p.Renewals(stored.Own, nil)
+	renewals := withoutPossibleUndos(p.Renewals(stored.Own, nil))
 	if len(renewals) == 0 || g.options.Data.HasResets() {
 		return nil // Review tells the counters that a reset has cleared from the others
 	}
 	used := g.ownUsage(policiesOf(renewals), overrideindex.Reset{}.Scope)
 	return configdiff.Refusal(configdiff.Verdict(renewals, used.has))
+}
+
+// withoutPossibleUndos leaves out the renewals that the usage of any owner can allow.
+func withoutPossibleUndos(renewals []configdiff.Renewal) []configdiff.Renewal {
+	return slices.DeleteFunc(slices.Clone(renewals), func(r configdiff.Renewal) bool { return r.MayUndo })
 }
 
 // Start judges the proposal with which the node has joined, and adopts it or returns the refusal.
@@ -116,8 +122,10 @@ func (g *Guard) mayRenew(d *configdiff.Deployment) bool {
 // judge sets r.Losses.
 func (g *Guard) judge(ctx context.Context, r *Review, renewals []configdiff.Renewal) {
 	used, unsure := g.askUsage(ctx, renewals)
+	used.findUndos(renewals)
 	r.Losses = configdiff.Verdict(renewals, used.has)
-	if r.Refusal() != nil || unsure.reason == "" {
+	isRefusedAnyway := configdiff.Refusal(configdiff.Verdict(withoutPossibleUndos(renewals), used.has)) != nil
+	if isRefusedAnyway || unsure.reason == "" {
 		return
 	}
 	r.Losses = configdiff.Verdict(renewals, func(l *configdiff.Renewal) bool {
@@ -129,31 +137,35 @@ func (g *Guard) judge(ctx context.Context, r *Review, renewals []configdiff.Rene
 	r.doubt = unsure
 }
 
-// follow gives r.next its Previous, so that the node can go back without a step.
+// follow gives r.next its History.
 func (r *Review) follow(own *configdiff.Deployment, others []*configdiff.Deployment, renewals []configdiff.Renewal) {
-	// A node without a history takes that of the members whose configuration it continues.
 	before := own
-	if isBlank := own.Previous == nil && (len(own.Counters) == 0 || own.SameAs(r.next)); isBlank && len(r.next.Counters) > 0 {
-		if i := slices.IndexFunc(others, r.next.SameAs); i >= 0 {
-			before = others[i]
-		} else if len(renewals) > 0 {
-			before = renewals[0].From
+	if isBlank := len(own.History) == 0 && (len(own.Counters) == 0 || own.SameAs(r.next)); isBlank && len(r.next.Counters) > 0 {
+		before = cmp.Or(r.continued(others, renewals), own)
+	}
+	if !before.SameAs(r.next) {
+		r.replaced = before.Policies()
+	}
+	r.next.History = r.proposal.History(before, renewals, time.Unix(0, r.since))
+}
+
+// continued returns the deployment whose history a node without one takes, or nil.
+func (r *Review) continued(others []*configdiff.Deployment, renewals []configdiff.Renewal) *configdiff.Deployment {
+	if i := slices.IndexFunc(others, r.next.SameAs); i >= 0 {
+		return others[i]
+	}
+	if len(renewals) > 0 {
+		return renewals[0].From
+	}
+
+	// The node may have added or removed a limit. Policies that it lacks may be those of another service.
+	policies := r.next.Policies()
+	for _, other := range others {
+		if shared := other.Only(policies); len(shared.Counters) > 0 {
+			return shared
 		}
 	}
-
-	if before.SameAs(r.next) {
-		r.next.Previous = before.Previous
-		return
-	}
-	r.replaced = before.Policies()
-
-	// After an undo, the change that it has undone needs its step again.
-	isUndo := before.Previous != nil && before.Previous.SameAs(r.next)
-	isFirst := len(before.Counters) == 0 && len(before.InMemory) == 0
-	if !isUndo && !isFirst {
-		r.next.Previous = new(*before)
-		r.next.Previous.Previous = nil
-	}
+	return nil
 }
 
 // Counters returns the counters of set. The built-in policy has none, because it stands for no policies:

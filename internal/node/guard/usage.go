@@ -30,9 +30,19 @@ func (u usage) has(r *configdiff.Renewal) bool {
 	return slices.ContainsFunc(u[r.Policy], r.Concerns) || slices.Contains(u[unknownPolicy], r.Counter.Tag)
 }
 
+// findUndos marks the renewals that return to a counter with usage.
+func (u usage) findUndos(renewals []configdiff.Renewal) {
+	isUsed := func(c *configdiff.Counter) bool {
+		return slices.Contains(u[c.Policy], c.Tag) || slices.Contains(u[unknownPolicy], c.Tag)
+	}
+	for i := range renewals {
+		renewals[i].UndoIfUsed(isUsed)
+	}
+}
+
 func policiesOf(renewals []configdiff.Renewal) (names []string) {
 	for i := range renewals {
-		names = append(names, renewals[i].Policy)
+		names = append(names, renewals[i].Policies()...)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -105,16 +115,17 @@ func (g *Guard) askUsage(ctx context.Context, renewals []configdiff.Renewal) (us
 		}
 		return all
 	}
-	allInUse := func(answers map[string]usageAnswer) bool {
+	isDecided := func(answers map[string]usageAnswer) bool {
 		all := withAnswers(answers)
-		return !slices.ContainsFunc(open, func(r configdiff.Renewal) bool { return !all.has(&r) })
+		all.findUndos(open)
+		return !slices.ContainsFunc(open, func(r configdiff.Renewal) bool { return r.MayUndo || (!r.Undo && !all.has(&r)) })
 	}
-	if allInUse(nil) {
+	if isDecided(nil) {
 		return own, doubt{}
 	}
 
 	ask := func(member string) (usageAnswer, error) { return g.callUsage(ctx, member, policies) }
-	answers, silent := poll(ctx, g.options.Owners, ask, allInUse)
+	answers, silent := poll(ctx, g.options.Owners, ask, isDecided)
 	used := withAnswers(answers)
 	for member, answer := range answers {
 		if answer.isTooOld {
