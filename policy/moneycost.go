@@ -63,7 +63,7 @@ func (a *Applied) price(r *rules, v *view, o *MatchOptions) error {
 			return e.err
 		}
 		c.Units = e.amount
-		hasCost := e.err == nil && (e.hasCosts || p.statesNoCost(l, &e, o.Costs))
+		hasCost := e.err == nil && (e.hasCosts || p.statesNoCost(l, &e))
 		if hasCost {
 			continue
 		}

@@ -32,23 +32,14 @@ func (p *Policy) needsCost(l *limiter.Limit, v *view) bool {
 	return !l.Soft && !p.Shadow && (v == nil || !v.isPreflight())
 }
 
-// statesNoCost reports whether the check or the policy says that the money limit l is charged 0.
-func (p *Policy) statesNoCost(l *limiter.Limit, e *estimate, costs Costs) bool {
+// statesNoCost reports whether the policy says that the money limit l is charged 0. A check says so with an amount
+// or a priced cost of 0. A 0 under any other name says nothing about money, and may be a typo.
+func (p *Policy) statesNoCost(l *limiter.Limit, e *estimate) bool {
 	isFree := func(n NamedCost) bool {
 		namesLimit := n.Name == l.UnitName || n.Name == l.UnitLabel() || n.Name == l.Name
 		return namesLimit && p.namesMoney(n.Name) // validation allows it only the default 0
 	}
-	return e.free || costs.allZero() || p.hasDefaults(e.quote) || slices.ContainsFunc(p.Cost.Named, isFree)
-}
-
-// allZero reports whether c has costs, and all of them are 0.
-func (c Costs) allZero() bool {
-	for _, units := range c {
-		if units != 0 {
-			return false
-		}
-	}
-	return len(c) > 0
+	return e.free || p.hasDefaults(e.quote) || slices.ContainsFunc(p.Cost.Named, isFree)
 }
 
 // isOnlyZero reports whether n has the default 0 and no other setting.
