@@ -76,6 +76,20 @@ func respelledKeyLoss(old *Counter, pairs []sourceEdit) *Loss {
 	}
 }
 
+// bareAddressLoss returns a possible loss if the key gains the source ip. A check that gives an address as its key
+// then means that address, and no longer a value of the first source. A node cannot look for the earlier count as it
+// does for a former key, because any client could send that value, and so take over the checks of the address.
+func bareAddressLoss(old *Counter, now []string) *Loss {
+	if len(now) != 1 || reads(isAddress, old.Key...) || !reads(isAddress, now...) {
+		return nil
+	}
+	return &Loss{
+		Problem:  "a check that gives an IP address as its key now counts under that address, and may start from zero; all other keys keep their counts",
+		Fix:      fmt.Sprintf("if checks give such keys, make the change when a period begins, or keep the key %q", old.Key),
+		Possible: true,
+	}
+}
+
 // tierPairs is pairSources for tiers.by. now must not be empty.
 func tierPairs(old *Counter, now policyCounters) (pairs []sourceEdit, ok bool) {
 	return pairSources([]string{old.TierBy}, []string{now[0].TierBy})
