@@ -15,7 +15,8 @@ type MatchOptions struct {
 	Key string
 	// DefaultKey is the key for policies that define none, if Key is empty.
 	DefaultKey string
-	// FormerKey is an earlier spelling of DefaultKey; see [Request.FormerKey].
+	// FormerKey is an earlier spelling of DefaultKey; see [Request.FormerKey]. In a Lookup with
+	// KeyAsWritten and no DefaultKey, it is that of Key.
 	FormerKey string
 	// Cost, if not 0, replaces the policies' costs.
 	Cost int64
@@ -50,8 +51,9 @@ type Applied struct {
 	Plan *Plan
 	// Key identifies the client that is limited. It is empty if Exempt is set.
 	Key string
-	// FormerKey is how the first release spelled Key, if it did so differently: with
-	// "bearer k" for "Bearer k", for example. Overrides and quotas may be stored under it.
+	// FormerKey is Key with its values as they were sent, if that differs: "bearer k" for "Bearer k", for
+	// example. Overrides and quotas may be stored under it by the first release, or from before lower() or
+	// trim() was added.
 	FormerKey string
 	// Cost is the number of units to charge: at least 1, or 0 if Exempt or CooldownOnly is set.
 	Cost int64
@@ -254,7 +256,8 @@ func (r *rules) keyOf(v *view, o *MatchOptions) (key, former string, err error) 
 	v.fellBack = false
 	switch {
 	case o.Key != "" && !r.key.isGlobal():
-		return r.givenKey(o), "", nil
+		key, former = r.givenKey(o)
+		return key, former, nil
 	case len(r.key) > 0:
 		return r.key.build(v, p.Shadow)
 	case o.DefaultKey == "":

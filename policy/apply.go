@@ -99,7 +99,7 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 	case o.Key == "": // Apply has checked any other
 		return buf, CheckKey(o.Key)
 	default:
-		a.Key = r.givenKey(o)
+		a.Key, a.FormerKey = r.givenKey(o)
 	}
 	if r.mayBeOverridden(o) {
 		r.applyOverrides(a, plan, o, netip.Addr{})

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -22,6 +23,16 @@ func (s *Set) CountedKey(policyName, key string, bits AddressBits) string {
 		return key
 	}
 	return r.countedKey(key, bits, nil)
+}
+
+// FormerKey returns the [Applied.FormerKey] of a check that gives key. Its arguments are as in [Set.CountedKey].
+func (s *Set) FormerKey(policyName, key string, bits AddressBits) string {
+	r, found := s.byName[policyName]
+	if !found {
+		return ""
+	}
+	_, former := r.givenKey(&MatchOptions{Key: key, AddressBits: bits})
+	return former
 }
 
 // OtherSpellings returns the keys other than counted under which releases up to 0.7 may have counted the same
@@ -47,18 +58,46 @@ func (r *rules) standsFor(written, counted string, bits AddressBits, memory *[]b
 	return CheckKey(written) == nil && r.countedKey(written, bits, memory) == counted
 }
 
-// givenKey returns the key of a check that gives one.
-func (r *rules) givenKey(o *MatchOptions) string {
-	if len(r.key) == 0 || o.KeyAsWritten {
-		return o.Key
+// givenKey returns the key of a check that gives one, and its former key. Both are those of a request with the
+// same values.
+func (r *rules) givenKey(o *MatchOptions) (key, former string) {
+	switch {
+	case len(r.key) == 0:
+		return o.Key, ""
+	case o.KeyAsWritten && o.Lookup && o.DefaultKey == "":
+		return o.Key, o.FormerKey // the lookup has worked out both
+	case o.KeyAsWritten:
+		return o.Key, ""
 	}
-	return r.countedKey(o.Key, o.AddressBits, o.KeyMemory)
+
+	key, altered := r.spell(o.Key, currentForm, o.AddressBits, o.KeyMemory)
+	if altered {
+		former, _ = r.spell(o.Key, formerForm, o.AddressBits, o.KeyMemory)
+	}
+	if former == key {
+		return key, ""
+	}
+	return key, former
 }
 
 // countedKey implements [Set.CountedKey]. memory is as in [MatchOptions.KeyMemory].
 func (r *rules) countedKey(written string, bits AddressBits, memory *[]byte) string {
+	key, _ := r.spell(written, currentForm, bits, memory)
+	return key
+}
+
+// keyForm selects [Applied.Key] or [Applied.FormerKey].
+type keyForm uint8
+
+const (
+	currentForm keyForm = iota
+	formerForm
+)
+
+// spell returns one form of the key written. altered reports whether that changes a value other than an address.
+func (r *rules) spell(written string, form keyForm, bits AddressBits, memory *[]byte) (key string, altered bool) {
 	if len(r.key) == 0 || r.inline != "" || r.key.isGlobal() || isFingerprint(written) {
-		return written
+		return written, false
 	}
 
 	var b []byte
@@ -70,21 +109,21 @@ func (r *rules) countedKey(written string, bits AddressBits, memory *[]byte) str
 	}
 	start := len(b)
 	if r.key.isFull(written) {
-		b = r.appendFullKey(b, written, bits)
+		b, altered = r.appendFullKey(b, written, form, bits)
 	} else if s := r.key.sourceOfValue(written); s != nil {
-		b = r.appendPart(b, s, written, bits)
+		b, altered = r.appendPart(b, s, written, form, bits)
 	} else {
-		return written // no request has such a key
+		return written, false // no request has such a key
 	}
 	if memory != nil {
 		*memory = b
 	}
 
-	key := unsafe.String(&b[start], len(b)-start) //nolint:gosec // later keys are appended after these bytes
+	key = unsafe.String(&b[start], len(b)-start) //nolint:gosec // later keys are appended after these bytes
 	if key == written {
-		return written
+		return written, altered
 	}
-	return shortenKey(key)
+	return shortenKey(key), altered
 }
 
 // isFull reports whether a whole key names its sources, and so is not a value alone.
@@ -125,9 +164,9 @@ func (k keyBuilder) bareValue(key string) string {
 }
 
 // appendFullKey appends a key that names its sources, with each part as a request would have it.
-func (r *rules) appendFullKey(b []byte, key string, bits AddressBits) []byte {
+func (r *rules) appendFullKey(b []byte, key string, form keyForm, bits AddressBits) (_ []byte, altered bool) {
 	if strings.Contains(key, hashMark) {
-		return append(b, key...) // its values cannot be read any more
+		return append(b, key...), false // its values cannot be read any more
 	}
 	i := 0
 	for part := range strings.SplitSeq(key, "&") {
@@ -136,13 +175,15 @@ func (r *rules) appendFullKey(b []byte, key string, bits AddressBits) []byte {
 		}
 		label, escaped, _ := strings.Cut(part, "=")
 		if s := r.key.sourceLabelled(i, label); s != nil {
-			b = r.appendPart(b, s, httpsyntax.Unescape(escaped), bits)
+			var partAltered bool
+			b, partAltered = r.appendPart(b, s, httpsyntax.Unescape(escaped), form, bits)
+			altered = altered || partAltered
 		} else {
 			b = append(b, part...)
 		}
 		i++
 	}
-	return b
+	return b, altered
 }
 
 // clientAddress is the source of an address that stands in for a part which a request lacks.
@@ -166,20 +207,41 @@ func (k keyBuilder) sourceLabelled(i int, label string) *source {
 }
 
 // appendPart appends the key part of a request that has the given value for s, as [JoinKey] writes it.
-func (r *rules) appendPart(b []byte, s *source, value string, bits AddressBits) []byte {
+func (r *rules) appendPart(b []byte, s *source, sent string, form keyForm, bits AddressBits) (_ []byte, altered bool) {
 	b = append(b, s.kind...)
 	if s.name != "" {
 		b = appendEscaped(append(b, ':'), s.name, '=')
 	}
+	value := sent
 	if s.kind != KeyIP {
-		value = r.normalizeValue(s, value, true)
-	} else if network, valid := s.networkOf(value, bits); valid {
-		return network.AppendTo(append(b, '='))
+		value = r.normalizeValue(s, sent, true)
+	} else if network, valid := s.networkOf(sent, bits); valid {
+		return network.AppendTo(append(b, '=')), false
 	}
 	if value == "" {
-		return b
+		return b, false
 	}
-	return appendEscaped(append(b, '='), value, '&')
+	if form == formerForm {
+		value = cmp.Or(s.formerValueOf(sent), value)
+	}
+	return appendEscaped(append(b, '='), value, '&'), value != sent
+}
+
+// formerValueOf is [view.formerValue] for a value in a given key. It returns "" if s has no former values.
+func (s *source) formerValueOf(sent string) string {
+	switch s.kind {
+	case KeyHeader, KeyCookie, KeyQuery, KeyAttr, KeyMethod:
+		return s.trim(sent)
+	case KeyHost:
+		return normalHost(sent)
+	case KeyPath:
+		if s.name == "" && strings.HasPrefix(sent, "/") {
+			return NormalPath(sent)
+		}
+		return sent
+	default:
+		return ""
+	}
 }
 
 // networkOf returns the network under which the ip source s counts an address or a network.

@@ -52,6 +52,44 @@ func (r *rules) countByAddress(a *Applied, v *view) {
 	a.Key = shortenKey(strings.Join(parts, "&"))
 }
 
+// AddressKey returns the key of the requests that come from the address t.Key and lack the policy's key, such as
+// "ip=203.0.113.9/32". A check that gives that address is counted as a value of the policy's key instead, but an
+// operator may mean either. The result is "" if t.Key is no address, or if the policy has no such second key.
+func (s *Set) AddressKey(t *Target) string {
+	r, found := s.byName[t.Policy]
+	if !found || !r.isAmbiguousAddress(t.Key) {
+		return ""
+	}
+	key, _ := r.appendPart(nil, &clientAddress, t.Key, currentForm, t.AddressBits)
+	return string(key)
+}
+
+// isAmbiguousAddress reports whether written is an address that the policy takes for a value of its key, although
+// it also counts requests by their address.
+func (r *rules) isAmbiguousAddress(written string) bool {
+	return len(r.key) == 1 && r.addressStandsIn(r.key[0]) && isAddress(written)
+}
+
+// addressStandsIn reports whether the policy counts a request by its address if it has no value for entry.
+func (r *rules) addressStandsIn(entry keyEntry) bool {
+	p := r.policy()
+	last := entry[len(entry)-1].kind
+	alwaysHasValue := last == KeyIP || last == KeyGlobal
+	refuses := p.RequireKey && !p.Shadow
+	return r.inline == "" && !r.durable && !alwaysHasValue && !refuses
+}
+
+// keyWithAddresses returns the policy's key, with ip as the last source wherever the address stands in.
+func (r *rules) keyWithAddresses() keyBuilder {
+	k := slices.Clone(r.key)
+	for i, entry := range k {
+		if r.addressStandsIn(entry) {
+			k[i] = append(slices.Clone(entry), clientAddress)
+		}
+	}
+	return k
+}
+
 // applyOverridesWithoutKey is applyOverrides for a request that is counted by its address. An override
 // of the incomplete key, such as a block of "attr:team", applies to all requests that lack that part.
 func (r *rules) applyOverridesWithoutKey(a *Applied, incomplete string, tier int, o *MatchOptions, client netip.Addr) []limiter.Limit {

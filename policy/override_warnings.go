@@ -41,11 +41,17 @@ func (r *rules) overrideKeyWarning(o *Override, bits AddressBits) string {
 	if len(k) == 0 || o.CIDR != "" || isFingerprint(written) {
 		return ""
 	}
+	if whole && r.isAmbiguousAddress(written) {
+		first := &k[0][0]
+		return fmt.Sprintf("is for a request whose %s is this text, and not for the client at this address: "+
+			"write ip=ADDRESS for its requests without %[1]s, or use cidr for all of them; if you mean the text, write %[2]s=VALUE",
+			first, JoinKey(KeyPart{Kind: first.kind, Name: first.name}))
+	}
 	if kind := k.sourceOfOverride(written, whole).kind; len(k) == 1 && kind != KeyIP && kind != KeyGlobal && written != "" && !k.isJoined(written) {
 		return k.bareValueWarning(written) // the source can have any value
 	}
 	for _, key := range r.equivalentKeys(written, whole) {
-		if k.canBuild(key, whole, bits) {
+		if k.canBuild(key, whole, bits) || r.keyWithAddresses().canBuild(key, whole, bits) {
 			return k.bareValueWarning(written)
 		}
 	}

@@ -107,6 +107,9 @@ func (s *Set) TargetKeys(t *Target) ([]string, error) {
 			keys = append(keys, other)
 		}
 	}
+	if former := s.FormerKey(t.Policy, t.Key, t.AddressBits); former != "" && !slices.Contains(keys, former) {
+		keys = append(keys, former)
+	}
 	keys = slices.DeleteFunc(keys, func(key string) bool { return key == counted })
 	return append(keys, counted), err
 }

@@ -133,6 +133,10 @@ func (n *Node) keyIn(set *policy.Set, t policy.Target) (policyKey, error) {
 		k.shared = true
 	}
 
+	if address := set.AddressKey(&t); address != "" {
+		texts = slices.Insert(texts, 0, address) // the counted key stays the last
+	}
+
 	for _, text := range texts {
 		fingerprint, isFingerprint := limiter.ParseSubject(text)
 		if !isFingerprint {

@@ -35,9 +35,11 @@ type adjusted struct {
 
 // The levels of evidence that an adjustment means a certain counter or key, from weakest to strongest.
 const (
-	neverUsed = iota
+	abandoned = iota - 1 // a former key that checks no longer use
+	neverUsed
 	usedEarlier
 	inUse
+	preferred // a former key with a quota in use, which checks take even if their current key is in use too
 	alreadyAdjusted
 )
 
@@ -47,6 +49,9 @@ func (e *Engine) findAdjusted(ctx context.Context, a *policy.Adjustment, lookups
 	if err != nil {
 		return nil, err
 	}
+
+	// An adjustment charges like a check, for which an address alone is a value of the policy's key.
+	lookups = slices.DeleteFunc(lookups, func(l lookup) bool { return l.isAddress })
 	lookups, former := e.uniteLookups(ctx, e.policies(), &a.Target, lookups)
 	if form, err := e.findEarlierAttempt(ctx, a, former); form != nil || err != nil {
 		return form, err
@@ -160,6 +165,13 @@ func (e *Engine) survey(ctx context.Context, a *policy.Adjustment, form *adjuste
 func (form *adjusted) evidence() int {
 	if form.repeated {
 		return alreadyAdjusted
+	}
+	if form.isFormerKey {
+		hasQuotaInUse := func(l limiter.Limit) bool { return l.Durable && evidenceOf(form.counters[l.Tag()]) == inUse }
+		if slices.ContainsFunc(slices.Concat(form.tiers...), hasQuotaInUse) {
+			return preferred
+		}
+		return abandoned
 	}
 	most := neverUsed
 	for _, counter := range form.counters {

@@ -196,7 +196,7 @@ func (b *batch) resolveAtOwners(ctx context.Context, e *Engine) {
 	var dependent []int
 	var former formerKeys
 	for _, i := range b.valid {
-		if c := &b.checks[i]; b.requests[i].Attributes != nil && c.dependsOnCounters() {
+		if c := &b.checks[i]; c.dependsOnCounters() {
 			dependent = append(dependent, i)
 			former.add(e, c.applied)
 		}

@@ -173,10 +173,10 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 	if admitted && e.options.Spellings.WereSeparate() {
 		e.uniteSpellings(ctx, c, r)
 	}
+	if admitted {
+		e.resolveAtOwners(ctx, c, r)
+	}
 	if r.Attributes != nil {
-		if admitted {
-			e.resolveAtOwners(ctx, c, r)
-		}
 		e.deductEnclosing(ctx, c, r)
 	}
 	if err := e.prepare(c, r); err != nil {

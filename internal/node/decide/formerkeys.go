@@ -2,13 +2,14 @@ package decide
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// formerKeys keeps a quota across an upgrade that changed how its key is normalized. A request
+// formerKeys keeps a quota across an upgrade or an edit that changed how its key is normalized. A request
 // is counted under its former key (policy.Applied.FormerKey) for as long as a quota is in use
 // there, and under its current key from the next period on. The zero value is empty.
 type formerKeys struct {
@@ -62,4 +63,18 @@ func (e *Engine) useFormerKeys(ctx context.Context, applied []policy.Applied) (d
 	var f formerKeys
 	f.add(e, applied)
 	return f.use(ctx, e)
+}
+
+// resolveFormerKey is useFormerKeys for one policy. It reports whether the key is certain, which it is not
+// if the owner of the former key has not answered.
+func (e *Engine) resolveFormerKey(ctx context.Context, a *policy.Applied) (certain bool) {
+	applied := []policy.Applied{*a}
+	var f formerKeys
+	f.add(e, applied)
+	f.use(ctx, e)
+	*a = applied[0]
+
+	isPartial := func(r limiter.Result) bool { return !r.Source.Whole() }
+	hasFailed := func(peek limiter.Job) bool { return peek.Err != nil || slices.ContainsFunc(peek.Results, isPartial) }
+	return !slices.ContainsFunc(f.peeks, hasFailed)
 }

@@ -58,7 +58,11 @@ func (e *Engine) uniteSpellings(ctx context.Context, c *check, r *policy.Request
 	for i := range c.applied {
 		a := &c.applied[i]
 		if u, isDue := e.dueUnion(a, writtenKey(r), r.Attributes); isDue {
-			a.Key = e.unite(ctx, e.policies(), &u, *e.addressBits.Load())
+			decides := e.unite(ctx, e.policies(), &u, *e.addressBits.Load())
+			if decides != a.Key {
+				a.Key = decides
+				a.FormerKey = "" // it must not take the decision from that spelling
+			}
 			changed = true
 		}
 	}
@@ -134,7 +138,19 @@ func (e *Engine) unite(ctx context.Context, set *policy.Set, u *union, bits poli
 	decides := k.Counted
 	complete := true
 	for _, other := range set.OtherSpellings(k.Policy, k.Counted, bits, candidates...) {
-		outcome := e.moveCounts(ctx, set, &u.applied, other)
+		// The counts go where a check that gives this spelling is counted, which may still be its former key. They
+		// must not go to both keys in turn, because a source offers each destination all that it has ever released.
+		to := u.applied
+		to.FormerKey = set.FormerKey(k.Policy, other, bits)
+		if !e.resolveFormerKey(ctx, &to) {
+			complete = false
+			continue
+		}
+		if to.Key == other {
+			continue
+		}
+
+		outcome := e.moveCounts(ctx, set, &to, other)
 		complete = complete && outcome == movedAll
 		switch {
 		case outcome == staysAtSource:
@@ -164,6 +180,7 @@ func (e *Engine) repeatsAsWritten(ctx context.Context, c *check, r *policy.Reque
 	for i := range earlier.applied {
 		if a := &earlier.applied[i]; e.mayRepeatAsWritten(a, r) {
 			a.Key = writtenKey(r)
+			a.FormerKey = ""
 			respelled = append(respelled, a)
 		}
 	}
@@ -211,8 +228,19 @@ func (e *Engine) uniteLookups(ctx context.Context, set *policy.Set, t *policy.Ta
 				decides = e.unite(ctx, set, &u, t.AddressBits)
 			}
 		}
+		formerKey := counted.applied.FormerKey
+		if t.Attributes == nil {
+			formerKey = set.FormerKey(t.Policy, t.Key, t.AddressBits)
+			counted.request.FormerKey = formerKey
+		}
+		for i := range lookups {
+			if l := &lookups[i]; l.applied.Key == formerKey && formerKey != decides {
+				l.isFormerKey = true
+				l.shown = false // a peek at the counted key goes there for as long as checks do
+			}
+		}
 		keeps = func(l *lookup) bool {
-			return l == counted || l.applied.Key == decides || l.applied.Key == counted.applied.FormerKey
+			return l == counted || l.applied.Key == decides || l.isFormerKey || l.isAddress
 		}
 	}
 

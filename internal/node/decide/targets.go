@@ -22,6 +22,10 @@ type lookup struct {
 	policy *policy.Policy
 	// shown is false for the former key of a request, whose limits may be another tier's.
 	shown bool
+	// isFormerKey is set by uniteLookups for the policy.Applied.FormerKey of the target.
+	isFormerKey bool
+	// isAddress is set for the policy.Set.AddressKey of the target.
+	isAddress bool
 }
 
 // asCheck returns l's request in a form that a check accepts: an inline policy must bring its limits.
@@ -55,6 +59,11 @@ func (e *Engine) lookupsWith(set *policy.Set, t *policy.Target, options policy.M
 		return nil, &policy.InputError{Field: "cidr", Detail: "only overrides apply to a network: give a key or attributes"}
 	}
 
+	address := set.AddressKey(t)
+	if address != "" {
+		keys = slices.Insert(keys, 0, address) // the counted key stays the last
+	}
+
 	options.Lookup = true
 	options.KeyAsWritten = true
 	lookups := make([]lookup, len(keys))
@@ -63,6 +72,7 @@ func (e *Engine) lookupsWith(set *policy.Set, t *policy.Target, options policy.M
 		byKey := policy.Target{Policy: t.Policy, Key: key, Tier: t.Tier}
 		l.request = byKey.Request()
 		l.shown = t.Attributes == nil
+		l.isAddress = key == address
 		if t.Attributes != nil && i == 0 {
 			// The first key is the one that the attributes give today. Any other is a former spelling.
 			l.request = t.Request()
