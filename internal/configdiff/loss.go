@@ -140,7 +140,7 @@ func possibleLoss(old *Counter, now policyCounters, lengths policy.AddressBits) 
 			Possible: true,
 		}
 	}
-	return cmp.Or(respelledKeyLoss(old, pairs), respelledTierLoss(old, now))
+	return cmp.Or(respelledKeyLoss(old, pairs), bareAddressLoss(old, now[0].Key), respelledTierLoss(old, now))
 }
 
 // keptCounters returns those of before that keys may still get. losses must come from before.

@@ -59,7 +59,7 @@ func TestChangedQuotaKeepsItsCountsOrIsRefused(t *testing.T) {
 		"renamed":                {after: apiWith(monthlyAs("month", ""), burstLimit), fix: "if it is now called month, add `counter: api` to that limit"},
 		"another period":         {after: apiWith(weekly), fix: "the name or counter api, algorithm quota, period 720h"},
 		"removed":                {after: apiWith(burstLimit)},
-		"another key":            {after: otherKey, fix: "with the former key"},
+		"another key":            {after: otherKey, fix: "the policy had no `key`"},
 		"another policy":         {after: otherName, fix: `name it "api" again`},
 	} {
 		for _, how := range []string{"reload", "restart"} {

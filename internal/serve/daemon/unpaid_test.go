@@ -37,6 +37,8 @@ func TestBudgetRefusesChecksWithoutCost(t *testing.T) {
 		{"/v1/check", `{"policy": "plain", "key": "k"}`},
 		{"/v1/check", `{"policy": "plain", "key": "k", "cost": 5}`},
 		{"/v1/check", `{"policy": "plain", "key": "k", "costs": {"calls": 2}}`},
+		{"/v1/check", `{"policy": "plain", "key": "k", "costs": {"input": 0}}`},
+		{"/v1/check", `{"policy": "priced", "key": "k", "costs": {"typo": 0}}`},
 		{"/v1/check", `{"policy": "priced", "key": "k", "costs": {}}`},
 		{"/v1/check", `{"key": "k", "attributes": {"path": "/priced"}}`},
 		{"/v1/check", `{"key": "k", "limit": {"algorithm": "fixed_window", "rate": "1/day", "unit": "usd"}}`},
@@ -77,12 +79,15 @@ func TestBudgetRefusesChecksWithoutCost(t *testing.T) {
 func TestBudgetAcceptsStatedCostOfZero(t *testing.T) {
 	t.Parallel()
 	s, _ := startLogged(t, budgetPolicies)
-	for _, fields := range []string{`"cost": 0`, `"peek": true`, `"receipt": true`, `"amounts": {"usd": "0"}`, `"costs": {"input": 0}`} {
+	for _, fields := range []string{`"cost": 0`, `"peek": true`, `"receipt": true`, `"amounts": {"usd": "0"}`} {
 		for _, name := range []string{"plain", "priced"} {
 			if w := postJSON(s, "/v1/check", `{"policy": "`+name+`", "key": "k", `+fields+`}`); w.Code != http.StatusOK {
 				t.Errorf("%s with %s: %d %s", name, fields, w.Code, w.Body)
 			}
 		}
+	}
+	if w := postJSON(s, "/v1/check", `{"policy": "priced", "key": "k", "costs": {"input": 0}}`); w.Code != http.StatusOK {
+		t.Errorf("a priced cost of 0: %d %s", w.Code, w.Body)
 	}
 	if w := postJSON(s, "/v1/check?explain=1", `{"key": "k", "attributes": {"path": "/priced"}, "peek": true}`); strings.Contains(w.Body.String(), unpaidText) {
 		t.Errorf("an explanation: %s", w.Body)
