@@ -10,6 +10,8 @@ const script = '<script>alert(1)</script>';
 const image = '<img src=x onerror=alert(1)>';
 const hidden = 'left\u202Eright\u001B[2J';
 const long = 'W'.repeat(1000);
+// The top list has the keys as the policy counts them.
+const source = 'header:x-api-key=';
 
 const daily = (count) => ({ algorithm: 'sliding_log', rate: `${count}/24h` });
 
@@ -98,7 +100,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
   it('shows keys as text, with invisible characters escaped', async () => {
     await tab.view('Keys');
     await tab.sees('#top tbody', script);
-    assert.deepEqual(await shownKeys(), [script, image, 'left\\u202Eright\\u001B[2J', `${long.slice(0, 128)}…`]);
+    assert.deepEqual(await shownKeys(), [script, image, 'left\\u202Eright%1B[2J', `${long.slice(0, 128 - source.length)}…`]);
     await page.getByLabel('Key or fingerprint').fill(long);
     await page.keyboard.press('Enter');
     await tab.sees('#lookup .result', `${long.slice(0, 200)}…`);
@@ -108,7 +110,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
 
   it('keeps rows, focus and input while the data changes', async () => {
     await page.getByLabel('Key or fingerprint').fill('half typed');
-    await tab.button(`Reset ${script} in search`).hover();
+    await tab.button(`Reset ${source}${script} in search`).hover();
     await spend(image, 10);
     await tab.sees('#top tbody tr:nth-child(2) .number', '13');
     assert.deepEqual((await shownKeys()).slice(0, 2), [script, image]);
@@ -118,7 +120,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
   });
 
   it('resets a key of the top list by keyboard, after a confirmation', async () => {
-    const reset = tab.button(`Reset ${script} in search`);
+    const reset = tab.button(`Reset ${source}${script} in search`);
     await reset.press('Enter');
     await tab.sees('dialog', script);
     await tab.audit('reset');
@@ -135,7 +137,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
 
   it('overrides the limits of a key of the top list, and explains a mistake', async () => {
     tab.expectFailure(/status of 400 .*overrides\/set/);
-    await tab.button(`Override ${image} in search`).click();
+    await tab.button(`Override ${source}${image} in search`).click();
     await page.getByLabel('Rate').fill('20/m');
     await tab.button('Set override').click();
     await tab.sees('dialog [role=alert]', /^\s*The rate of daily: .*write min or month/);
@@ -152,7 +154,7 @@ export const keyTests = (browser) => describe('a node with tokens, below a prefi
   });
 
   it('removes an override', async () => {
-    await tab.button(`Remove the override of ${image} in search`).click();
+    await tab.button(`Remove the override of ${source}${image} in search`).click();
     await tab.confirm('Remove override');
     await tab.sees('#overrides', 'No overrides');
     assert.deepEqual(await overrides(), []);

@@ -13,7 +13,8 @@ const adminToken = 'admin-0123456789abcdef0123456789abcdef';
 
 const markup = '<img src=x onerror=alert(1)>';
 const bidi = 'left\u202Eright';
-const long = 'W'.repeat(1024);
+// The longest value that is stored whole.
+const long = 'W'.repeat(1024 - 'attr:customer='.length);
 const formula = '=1+1';
 const hostile = [markup, bidi, long, formula];
 const smallCustomers = 1200; // more than a page of the API
