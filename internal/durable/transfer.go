@@ -9,8 +9,9 @@ import (
 // step can be repeated, by any node and at any time. It is read-only.
 type Transfer struct {
 	Step TransferStep
-	// Source is the Lo of the source's subject.
-	Source uint64
+	// Pair is the Lo of the source's subject XORed with the destination's. After an edit of the policy's key, a
+	// source has another destination, which must not get the units that it has released to the first.
+	Pair uint64
 	// Periods has the source's period for each limit of the call. It is zero for a limit that is not durable.
 	Periods []SourcePeriod
 }
@@ -33,7 +34,7 @@ type SourcePeriod struct{ End, ResetAt int64 }
 // Append appends the encoding of t, which is both stored and sent.
 func (t *Transfer) Append(b []byte) []byte {
 	b = append(b, byte(t.Step))
-	b = codec.AppendWords(b, t.Source)
+	b = codec.AppendWords(b, t.Pair)
 	for _, p := range t.Periods {
 		b = codec.AppendVarints(b, p.End, p.ResetAt)
 	}
@@ -42,7 +43,7 @@ func (t *Transfer) Append(b []byte) []byte {
 
 // ReadTransfer decodes the result of [Transfer.Append] for a call with so many limits.
 func ReadTransfer(r *codec.Reader, limits int) *Transfer {
-	t := &Transfer{Step: TransferStep(r.Uint8()), Source: r.Uint64()}
+	t := &Transfer{Step: TransferStep(r.Uint8()), Pair: r.Uint64()}
 	for range limits {
 		t.Periods = append(t.Periods, SourcePeriod{End: r.Varint(), ResetAt: r.Varint()})
 	}

@@ -266,6 +266,18 @@ func TestAnOpenReceiptOfTheOnlySpellingKeepsItsEstimate(t *testing.T) {
 	})
 }
 
+func TestMovedCountsDoNotMoveAgainAfterAnEditOfTheKey(t *testing.T) {
+	runPlans(t, 1, customerPlan, func(t *testing.T, c *planCluster) {
+		restoreSeparateCounts(c, customerPlan, bothSpellings(t, "acme"))
+		n := c.first()
+		wantLeft(t, n, byWorker("acme", 1), 92)
+
+		edited := parsePolicies(t, strings.Replace(customerPlan, "attr:customer", "attr:tenant", 1))
+		setPolicyMeaningIt(t, n, edited.Policies()[0])
+		wantLeft(t, n, byWorker("acme", 1), 99)
+	})
+}
+
 func TestAMovedPeriodKeepsItsEnd(t *testing.T) {
 	plan := strings.Replace(customerPlan, "rate: 100/month", "rate: 100/10h, align: first", 1)
 	runPlans(t, 1, plan, func(t *testing.T, c *planCluster) {

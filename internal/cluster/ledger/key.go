@@ -65,8 +65,8 @@ func (id periodID) compare(other periodID) int {
 func resetKey(subject limiter.Subject, tag uint64) Key { return newKey(kindReset, subject, tag) }
 
 // transferKey returns the key of a subject's running total in the transfer of a source's period.
-func transferKey(subject limiter.Subject, tag, source uint64, p durable.SourcePeriod) Key {
-	return newKey(kindTransfer, subject, hashOf(tag, source, uint64(p.End), uint64(p.ResetAt)))
+func transferKey(subject limiter.Subject, tag, pair uint64, p durable.SourcePeriod) Key {
+	return newKey(kindTransfer, subject, hashOf(tag, pair, uint64(p.End), uint64(p.ResetAt)))
 }
 
 // usageKey returns the key of a counter's usage entry. Its subject is the key's fingerprint: the counter's

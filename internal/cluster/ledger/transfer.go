@@ -127,7 +127,7 @@ func (d *draft) offer(t *durable.Transfer) error {
 		var estimated int64
 		estimated, o.Partial = d.estimatedIn(c, p.End)
 		steps := p.readTimeline(nil)
-		o.Total = d.released(transferKey(d.call.Subject, c.Tag, t.Source, o.Period), &steps) + max(p.Used-estimated, 0)
+		o.Total = d.released(transferKey(d.call.Subject, c.Tag, t.Pair, o.Period), &steps) + max(p.Used-estimated, 0)
 		d.results[i] = o.result(d.results[i].Source)
 	}
 	return nil
@@ -188,7 +188,7 @@ func (d *draft) receive(t *durable.Transfer) error {
 	totals := d.stamp.Adjustment.Units
 	missing := make([]int64, len(totals))
 	for i, c := range d.durableCharges {
-		received := transferTotalOf(d.get(transferKey(d.call.Subject, c.Tag, t.Source, t.Periods[i])))
+		received := transferTotalOf(d.get(transferKey(d.call.Subject, c.Tag, t.Pair, t.Periods[i])))
 		missing[i] = max(totals[i]-received.units, 0)
 		if missing[i] > 0 && t.Periods[i].End <= d.now.Wall {
 			return errOutdated // the period has ended since the offer, and its usage stays with the source
@@ -226,7 +226,7 @@ func (d *draft) receive(t *durable.Transfer) error {
 
 	for i, c := range d.durableCharges {
 		if missing[i] > 0 {
-			key := transferKey(d.call.Subject, c.Tag, t.Source, t.Periods[i])
+			key := transferKey(d.call.Subject, c.Tag, t.Pair, t.Periods[i])
 			total := d.newTotal(c, totals[i], max(t.Periods[i].End, d.limits[i].End))
 			total.unrestored.units = transferTotalOf(d.get(key)).unrestored.units + missing[i]
 			total.unrestored.from = total.units - total.unrestored.units
@@ -277,7 +277,7 @@ func (d *draft) release(t *durable.Transfer) error {
 			continue
 		}
 
-		key := transferKey(d.call.Subject, c.Tag, t.Source, p)
+		key := transferKey(d.call.Subject, c.Tag, t.Pair, p)
 		before := d.released(key, &r.timeline)
 		units := min(d.stamp.Adjustment.Units[i]-before, r.Used)
 		if units <= 0 {

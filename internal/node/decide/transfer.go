@@ -76,10 +76,11 @@ func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limi
 		limits[i].NotifyAt = limiter.Thresholds{} // another tier's count could re-arm them
 	}
 	from := e.counterSubject(&source.request, &source.applied, false)
+	to := e.counterSubject(&destination.request, &destination.applied, false)
 	units := make([]int64, len(limits))
 	periods := make([]durable.SourcePeriod, len(limits))
 	newStep := func(step durable.TransferStep, at *lookup) *part {
-		t := &durable.Transfer{Step: step, Source: from.Lo, Periods: slices.Clone(periods)}
+		t := &durable.Transfer{Step: step, Pair: from.Lo ^ to.Lo, Periods: slices.Clone(periods)}
 		change := &durable.Adjustment{Units: slices.Clone(units), Survey: step == durable.Offer, Transfer: t}
 		p := e.adjustmentPart(new(policy.Adjustment), at, limits, change)
 		p.call.ID = limiter.CallID(e.options.Identity.Subject(transferNamespace, fmt.Sprint(from, limits[0].Tag())))
