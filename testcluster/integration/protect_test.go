@@ -73,7 +73,7 @@ var keepingEdits = map[string]planEdit{
 	"further limit":  {old: "  tiers:", new: "    - {name: day, algorithm: quota, rate: 5000/day}\n  tiers:"},
 	"further tier":   {old: "    sets:", new: "    sets:\n      - {name: staff, unlimited: true}"},
 	"further policy": {old: "- name: plan", new: "- {name: other, limits: [{algorithm: quota, rate: 1/day}]}\n- name: plan"},
-	"further source": {old: "attr:customer", new: "attr:customer | ip"},
+	"further source": {old: "attr:customer", new: "attr:customer | attr:team"},
 	"renamed tier":   {old: "name: pro", new: "name: professional"},
 	"time zone":      {old: "1000/month", new: "1000/month, timezone: Asia/Tokyo"},
 	"anchor":         {old: "1000/month", new: "1000/month, anchor: 15"},
