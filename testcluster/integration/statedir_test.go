@@ -41,7 +41,7 @@ func TestCheckpointsInStateDirectory(t *testing.T) {
 	state := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		// The bubble must not end while a crashed node's memberlist still waits for a probe.
-		t.Cleanup(func() { time.Sleep(time.Minute) })
+		t.Cleanup(func() { time.Sleep(5 * time.Minute) })
 		network := memnet.New(1)
 		policies := testkit.Value(policy.NewSet(withBansAndDailyLimits().Policies...))
 		start := func(ip string, join ...string) (n *murmurate.Node, crash func()) {
