@@ -87,7 +87,8 @@ func TestNPMClients(t *testing.T) {
 				need(t, "the release's libraries from the npm registry", fmt.Errorf("%w\n%s", err, out))
 			}
 			line := []string{"node", "test/run.mjs", "client.test.mjs", "store.test.mjs", "table.test.mjs"}
-			t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary(t)}, line...))
+			// The release's tests expect each node to start empty, and know no --fresh. So they get no state directory.
+			t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary(t), "XDG_STATE_HOME=" + os.DevNull}, line...))
 		})
 	}
 }
