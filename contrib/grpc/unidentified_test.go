@@ -3,7 +3,6 @@ package murmurategrpc_test
 import (
 	"context"
 	"log/slog"
-	"strings"
 	"testing"
 
 	"google.golang.org/grpc/metadata"
@@ -21,7 +20,7 @@ func (l lineLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestCallsWithoutAKeyAreLoggedOnce(t *testing.T) {
+func TestCallsWithoutAKeyCountByAddress(t *testing.T) {
 	t.Parallel()
 	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true})
 	if err != nil {
@@ -37,10 +36,10 @@ func TestCallsWithoutAKeyAreLoggedOnce(t *testing.T) {
 	}
 	invoke(t.Context(), conn, "Say", "hello")
 	invoke(t.Context(), conn, "Say", "hello")
-	if len(log) != 1 {
-		t.Fatalf("two calls without a key have logged %d lines", len(log))
+	if len(log) != 0 {
+		t.Errorf("calls without a key have logged %s", <-log)
 	}
-	if line := <-log; !strings.Contains(line, "share one limit") {
-		t.Errorf("the warning is %s", line)
+	if d, err := node.Peek(t.Context(), "default", "ip=127.0.0.1/32"); err != nil || d.Remaining != 98 {
+		t.Errorf("the peer's address has %d calls left (%v), want 98", d.Remaining, err)
 	}
 }
