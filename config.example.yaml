@@ -81,7 +81,7 @@ cluster:
   deadline: 0s              # a hard bound on the wait for another node (1ms to 10s); 0s waits up to 800ms for a live one
   standby: true             # nodes replicate counters and take over from a failed node
   token_leases: true        # borrow tokens of hot buckets, and admit from them without a hop
-  denied_cache: true        # cache denials from other nodes for up to a second
+  denied_cache: true        # this node and its clients cache denials for up to a second
   evict_after: 0s           # evict a node that most others cannot reach for this long; 0s evicts it after 5m
                             # any other value also makes the smaller side of a network split wait that long before it admits whole limits
 

@@ -95,7 +95,7 @@ type Options struct {
 	// borrowing tokens from buckets that it uses often.
 	NoTokenLeases bool
 	// NoDeniedCache makes the node ask a key's owner for every denial, instead of repeating
-	// one for up to a second.
+	// one for up to a second. Its clients then ask it for every denial too.
 	NoDeniedCache bool
 	// EvictAfter is how long the cluster waits for a member that is down before it
 	// gives up on that member's counters, at least 1 s; see also Node.Evict.

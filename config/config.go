@@ -176,7 +176,7 @@ type Cluster struct {
 	Standby bool `yaml:"standby"`
 	// TokenLeases lets the node borrow tokens from busy buckets on other nodes.
 	TokenLeases bool `yaml:"token_leases"`
-	// DeniedCache lets the node cache an owner's denial for up to a second.
+	// DeniedCache lets the node and its clients cache an owner's denial for up to a second.
 	DeniedCache bool `yaml:"denied_cache"`
 	// EvictAfter is how long a node may be unreachable from the majority before it is
 	// evicted. If it is set, a minority also waits this long, instead of 15 s, before it admits

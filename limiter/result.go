@@ -115,3 +115,16 @@ type Result struct {
 	// settlement or a lowered Count can cause it.
 	Excess int64
 }
+
+// Aged returns r as it stands after that much time without another call: its waits are shorter, but a positive
+// one stays positive. It reports no threshold again.
+func (r Result) Aged(by time.Duration) Result {
+	for _, wait := range [...]*time.Duration{&r.RetryAfter, &r.NextUnit, &r.ResetAfter} {
+		if *wait > 0 {
+			*wait = max(*wait-max(by, 0), 1)
+		}
+	}
+	r.Lent = 0
+	r.Crossed = 0
+	return r
+}

@@ -31,6 +31,9 @@ type Decision struct {
 	// Receipt is used to settle the request's actual cost later. It is empty if the
 	// request asked for none or was denied.
 	Receipt string
+	// CacheFor is for how long the caller may answer the same request with this denial, counted from
+	// when it asked. It is at most a second, and 0 unless the request has CachesDenials.
+	CacheFor time.Duration
 }
 
 // LimitResult is the result of one limit in a [Decision].
@@ -161,6 +164,7 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 	d.Cost = cost
 	d.Shadow = p.policy.Shadow
 	d.Receipt = ""
+	d.CacheFor = 0
 	d.OnUnreachable = p.policy.OnUnreachable
 	d.Cause = 0
 	d.DenyStatus = p.policy.DenyStatus

@@ -72,6 +72,11 @@ type Request struct {
 	// which to settle the actual cost within [limiter.ReceiptLife]. With Peek, nothing is
 	// charged until then. It does not affect concurrency limits.
 	Receipt bool
+	// CachesDenials asks for [Decision.CacheFor].
+	CachesDenials bool
+	// CachedDenials, if not nil, turns the check into a report. It charges nothing, and is denied.
+	// The node counts the reported denials in its metrics, top keys and history.
+	CachedDenials *CachedDenials
 	// ID, if not empty, makes the request safe to repeat. For ten minutes, a request with
 	// the same ID, policies and key as an admitted one is admitted again at any node, with
 	// the same lease or receipt, and charges nothing; Decision.Repeated is then set. A

@@ -191,8 +191,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		Queue: n.queue, DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 		Inline: &n.inline, SetWith: n.setWithCounters, Known: n.known.Latest, History: n.history, Activity: counts, TopKeys: top,
-		Gate:      n.guard.Gate(),
-		Spellings: n.spellings,
+		Gate:          n.guard.Gate(),
+		Spellings:     n.spellings,
+		NoDeniedCache: o.NoDeniedCache,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}

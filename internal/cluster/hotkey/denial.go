@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// maxDenialTTL bounds how long a denial is cached, and so how late this node sees a reset or a
+	// MaxDenialTTL bounds how long a denial is cached, and so how late this node sees a reset or a
 	// refund made through another node.
-	maxDenialTTL = time.Second
+	MaxDenialTTL = time.Second
 	// driftDivisor shortens a denial's TTL by 1/driftDivisor, in case the owner's clock runs
 	// faster. Each node slews its wall time by at most half of that.
 	driftDivisor = 500
@@ -61,16 +61,20 @@ func (c *Cache) cacheDenial(q *Question, now int64) {
 	}
 }
 
-// denialTTL returns how long the reply to q may be cached, or 0 if it may not. Concurrency slots
+// IsStable reports whether r, the result of c, may be part of a cached denial. Concurrency slots
 // and held units can be freed at any time, and an extending cooldown must see every attempt.
+func IsStable(c *limiter.Charge, r *limiter.Result) bool {
+	return !r.Contended && !c.Extend && c.Limit.Algorithm != limiter.Concurrency
+}
+
+// denialTTL returns how long the reply to q may be cached, or 0 if it may not.
 func denialTTL(q *Question) time.Duration {
-	life := maxDenialTTL
+	life := MaxDenialTTL
 	denied := false
 	for i := range q.Results {
 		r := &q.Results[i]
-		c := &q.Call.Charges[i]
 		switch {
-		case r.Source != limiter.SourceOwner || r.Contended || c.Extend || c.Limit.Algorithm == limiter.Concurrency:
+		case r.Source != limiter.SourceOwner || !IsStable(&q.Call.Charges[i], r):
 			return 0
 		case r.Allowed:
 			continue
@@ -83,6 +87,17 @@ func denialTTL(q *Question) time.Duration {
 		return 0
 	}
 	return life
+}
+
+// DeniedFor returns how much longer the denial of subject is cached, or 0 if there is none.
+func (c *Cache) DeniedFor(subject limiter.Subject, now int64) time.Duration {
+	k := c.find(subject)
+	if k == nil {
+		return 0
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return time.Duration(max(k.denial.until-now, 0))
 }
 
 // repeat fills q.Results and returns true if d implies that the owner would deny q.
@@ -126,16 +141,9 @@ func (v *limitResult) resultFor(c *limiter.Charge) (r limiter.Result, ok bool) {
 	return r, v.limit.Algorithm.Windowed()
 }
 
-// aged returns r with the given source, and its waits reduced by the given nanoseconds. A positive
-// wait stays positive. It reports no threshold again.
+// aged returns r with the given source, as it stands the given nanoseconds later.
 func aged(r limiter.Result, by int64, source limiter.Source) limiter.Result {
-	for _, wait := range [...]*time.Duration{&r.RetryAfter, &r.NextUnit, &r.ResetAfter} {
-		if *wait > 0 {
-			*wait = max(*wait-time.Duration(max(by, 0)), 1)
-		}
-	}
+	r = r.Aged(time.Duration(by))
 	r.Source = source
-	r.Lent = 0
-	r.Crossed = 0
 	return r
 }

@@ -30,6 +30,14 @@ func (r *Router) answerFromCache(q *hotkey.Question, healthy bool) bool {
 	return r.hot != nil && healthy && r.hot.Answer(q)
 }
 
+// DeniedFor returns how much longer this node answers subject from a cached denial, or 0 if it does not.
+func (r *Router) DeniedFor(subject limiter.Subject) time.Duration {
+	if r.hot == nil {
+		return 0
+	}
+	return r.hot.DeniedFor(subject, r.clock.Now().Mono)
+}
+
 // updateCache gives the hot-key cache the outcome of q, and schedules the return of a token
 // loan that came with it.
 func (r *Router) updateCache(q *hotkey.Question, now int64, err error) {

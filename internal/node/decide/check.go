@@ -266,7 +266,7 @@ func (c *check) dependsOnCounters() bool {
 }
 
 // prepare completes the parts of c, with a call for each policy that counts r. It fails, with a
-// policy.ErrInput, only if r gives a budget no cost, or asks for a receipt that would be too long.
+// policy.ErrInput, only if r gives a budget no cost, asks for a receipt that would be too long, or is an invalid report.
 func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	c.counted = c.counted[:0]
 	c.receipt = nil
@@ -311,6 +311,12 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 
 	if blocked && c.op != limiter.Pause {
 		// The request will be denied, so the other policies must not charge it.
+		c.op = limiter.Peek
+	}
+	if r.CachedDenials != nil {
+		if err := r.CachedDenials.Validate(); err != nil {
+			return err
+		}
 		c.op = limiter.Peek
 	}
 	for _, p := range c.counted {
@@ -427,6 +433,10 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	} else {
 		c.combineDecisions(r, d)
 	}
+	if r.CachedDenials != nil {
+		e.observeCachedDenials(c, r, d)
+		return nil
+	}
 
 	for _, p := range c.counted {
 		if p.err == nil {
@@ -454,6 +464,9 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	}
 	if c.receipt != nil && d.Allowed {
 		d.Receipt = e.signReceipt(c)
+	}
+	if r.CachesDenials && !d.Allowed && err == nil {
+		d.CacheFor = e.cacheFor(c, r, d)
 	}
 
 	if c.asksAdmission(r) {

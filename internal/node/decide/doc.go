@@ -21,7 +21,8 @@
 // # Other requests
 //
 // Peeks, resets and pauses take the same steps with another operation. A batch takes each step for
-// many checks at once (batch.go), and [Engine.Acquire] adds a concurrency lease to the calls.
+// many checks at once (batch.go), and [Engine.Acquire] adds a concurrency lease to the calls. A client's
+// report of the denials that it has cached is a peek that is observed once for each (cacheddenials.go).
 //
 // A settlement takes its limits from its receipt (settle.go), and an adjustment first asks the owners
 // which counters its key uses (adjust.go). Neither fails open or closed: the caller gets an error and

@@ -63,6 +63,8 @@ type Options struct {
 	DurableShare *durableshare.Share
 	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
 	MaxDebt time.Duration
+	// NoDeniedCache keeps clients from caching denials.
+	NoDeniedCache bool
 	// Runner runs the programs of the Redis listener. It may be nil.
 	Runner keyspace.Runner
 	// KeyLayout is for the Redis listener.

@@ -22,10 +22,7 @@ func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
 	final := !willRetry && !slices.ContainsFunc(c.counted, func(p *part) bool { return p.cancelled })
 	for i := range c.parts {
 		p := &c.parts[i]
-		own := d
-		if len(c.parts) > 1 {
-			own = &c.decisions[i]
-		}
+		own := c.decisionOf(i, d)
 		// A policy that admits what another denies has charged nothing, and is left out.
 		if d.Allowed || !own.Allowed || own.Denied() {
 			e.observePolicy(c, r, p, own)
@@ -39,6 +36,14 @@ func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
 		e.countDenied(c, r, d) // after observePolicy, which lists the name of a one-line limit
 		e.checks.CheckOutcome(string(outcomeOf(d)))
 	}
+}
+
+// decisionOf returns the decision of c.parts[i]. d is that of the whole check.
+func (c *check) decisionOf(i int, d *policy.Decision) *policy.Decision {
+	if len(c.parts) == 1 {
+		return d
+	}
+	return &c.decisions[i]
 }
 
 // observePolicy reports one policy's decision to the observer and the log.

@@ -44,6 +44,7 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
+	c.CachesDenials = cachesDenials(r)
 	if a.prepareAdmit(c) {
 		a.decideAdmit(callertimeout.Context(r), c)
 	}

@@ -29,6 +29,7 @@ func (a *API) admitBatch(w http.ResponseWriter, r *http.Request) {
 	var item jsonreader.Reader
 	err = admissionBatch.decode(&item, body, func() error {
 		c := readAdmitCall(&item)
+		c.CachesDenials = cachesDenials(r)
 		calls = append(calls, c)
 		return c.invalid
 	})

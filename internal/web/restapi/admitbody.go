@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	admitNames     = []string{"request", "policy", "key", "attributes", "cost", "costs", "amounts", "receipt", "on_unreachable", "id", "charged", "rate", "name"}
+	admitNames     = []string{"request", "policy", "key", "attributes", "cost", "costs", "amounts", "receipt", "on_unreachable", "id", "charged", "rate", "name", "cached_denials"}
 	describedNames = []string{"method", "path", "host", "peer", "ip", "headers", "query", "body", "body_error", "app_path", "other_paths"}
 )
 

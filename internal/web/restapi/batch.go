@@ -35,8 +35,10 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 	}
 	items := buf.items
 	set := a.node.Policies()
+	caches := cachesDenials(r)
 	for i := range items {
 		item := &items[i]
+		item.CachesDenials = caches
 		if item.err == nil {
 			item.err = a.prepare(&item.checkRequest, set)
 		}

@@ -39,6 +39,7 @@ func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
 			return
 		}
 	}
+	c.CachesDenials = cachesDenials(r)
 	d, err := a.node.Check(callertimeout.Context(r), c.Request)
 	if errors.Is(err, policy.ErrInput) {
 		if explained != nil { // the explanation shows which policy caused the error

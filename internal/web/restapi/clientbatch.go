@@ -106,6 +106,10 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 		return false
 	}
 	call.Request.Isolated = true
+	call.Request.CachesDenials = true
+	if call.Op == wire.ReportDenials {
+		call.Op = wire.Check
+	}
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}

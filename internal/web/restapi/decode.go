@@ -13,7 +13,7 @@ import (
 // maxBatch bounds the checks of one batch.
 const maxBatch = 1000
 
-var checkNames = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
+var checkNames = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id", "cached_denials"}
 
 // checkRequest is a decoded check.
 type checkRequest struct {
@@ -127,6 +127,8 @@ func readCheckField(r *jsonreader.Reader, c *checkRequest, name string) (err err
 		c.Receipt, err = r.Boolean(name)
 	case "id":
 		c.ID, err = readID(r, name)
+	case "cached_denials":
+		c.CachedDenials, err = readCachedDenials(r, name)
 	}
 	return err
 }

@@ -55,6 +55,9 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 	if d.Receipt != "" {
 		b = httptext.AppendString(b, `,"receipt":`, d.Receipt)
 	}
+	if d.CacheFor > 0 {
+		b = httptext.AppendInt(b, `,"cache_ms":`, d.CacheFor.Milliseconds()) // rounded down, unlike a wait
+	}
 	return append(b, '}')
 }
 

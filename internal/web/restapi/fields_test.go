@@ -37,6 +37,7 @@ const (
 	onlyForReading = "a caller must not choose its tier; /v1/peek takes one"
 	onlyForLeases  = "only /v1/acquire lets the caller choose how long a lease lasts"
 	ofThePolicy    = "over JSON, the policy decides it"
+	ofTheHeader    = "a header sets it for all calls of a request"
 	oneInlineLimit = "the body has at most one inline limit"
 )
 
@@ -53,6 +54,7 @@ func requestRoutes() []requestRoute {
 			exceptions: map[string]string{
 				"Isolated":      setByTheNode,
 				"Scope":         ofTheToken,
+				"CachesDenials": ofTheHeader,
 				"DefaultKey":    ofTheGoClient,
 				"FormerKey":     ofTheGoClient,
 				"Tier":          onlyForReading,
@@ -73,12 +75,14 @@ func requestRoutes() []requestRoute {
 			exceptions: map[string]string{
 				"Isolated":      setByTheNode,
 				"Scope":         ofTheToken,
+				"CachesDenials": ofTheHeader,
 				"DefaultKey":    ofTheGoClient,
 				"FormerKey":     ofTheGoClient,
 				"Tier":          onlyForReading,
 				"OnUnreachable": ofThePolicy,
 				"OnCut":         ofThePolicy,
 				"MoreLimits":    oneInlineLimit,
+				"CachedDenials": "the denial of an acquisition is never cached",
 				"Peek":          "an acquisition takes a slot; /v1/check peeks",
 			},
 		},
@@ -96,16 +100,17 @@ func requestRoutes() []requestRoute {
 				return c.Request, nil
 			},
 			exceptions: map[string]string{
-				"Isolated":   setByTheNode,
-				"Scope":      ofTheToken,
-				"Tier":       onlyForReading,
-				"TTL":        onlyForLeases,
-				"OnCut":      ofThePolicy,
-				"Key":        "the body's key is the DefaultKey, so that a policy's own key comes first",
-				"FormerKey":  "the keys of this route have had only one spelling",
-				"Limit":      "the node makes it from rate and name",
-				"MoreLimits": "the node makes it from rate and name",
-				"Peek":       "middleware asks only about requests that it is about to serve",
+				"Isolated":      setByTheNode,
+				"Scope":         ofTheToken,
+				"CachesDenials": ofTheHeader,
+				"Tier":          onlyForReading,
+				"TTL":           onlyForLeases,
+				"OnCut":         ofThePolicy,
+				"Key":           "the body's key is the DefaultKey, so that a policy's own key comes first",
+				"FormerKey":     "the keys of this route have had only one spelling",
+				"Limit":         "the node makes it from rate and name",
+				"MoreLimits":    "the node makes it from rate and name",
+				"Peek":          "middleware asks only about requests that it is about to serve",
 			},
 		},
 	}
@@ -157,6 +162,9 @@ func TestEveryFieldOfACheckIsInTheManualAndThePythonTypes(t *testing.T) {
 		text, err := os.ReadFile("../../../" + file)
 		testkit.Must(t, err)
 		for _, name := range checkNames {
+			if name == "cached_denials" && strings.HasSuffix(file, ".py") {
+				continue // the client sets it, and users must not
+			}
 			if !strings.Contains(string(text), fmt.Sprintf(format, name)) {
 				t.Errorf("%s lacks the field %s of a check", file, name)
 			}
@@ -237,6 +245,8 @@ func jsonValue(value any) any {
 		return value.custom
 	case *limiter.Limit:
 		return policy.SpecOf(value)
+	case *policy.CachedDenials:
+		return map[string]any{"count": value.Count, "denied_by": value.DeniedBy}
 	case time.Duration:
 		return value.Milliseconds()
 	case fmt.Stringer:

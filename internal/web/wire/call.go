@@ -29,6 +29,9 @@ const (
 	Pause
 	// SettleUsage settles the receipt in Token at Usage, Model and Request.Costs.
 	SettleUsage
+	// ReportDenials is a Check with Request.CachedDenials. It has its own number so that a node that does not know
+	// the field refuses the call, and does not charge it.
+	ReportDenials
 )
 
 // These flags are added to the Op of an encoded call, and say which optional fields end it. A node
@@ -71,6 +74,9 @@ type ModelCall struct {
 
 // Idempotent reports whether executing the call twice has the effect of executing it once.
 func (call *Call) Idempotent() bool {
+	if call.Op == ReportDenials {
+		return false
+	}
 	return call.Op >= Settle || call.Request.ID != "" || (call.Op == Check && call.Request.Peek)
 }
 
@@ -92,7 +98,7 @@ func (call *Call) Decode(data []byte) error {
 	if c.tooMany {
 		return errTooMany
 	}
-	if c.in.Bad || call.Op < Check || call.Op > SettleUsage {
+	if c.in.Bad || call.Op < Check || call.Op > ReportDenials {
 		return &policy.InputError{Field: "call", Detail: "is malformed, or is from a newer client: upgrade the node"}
 	}
 	if call.Snapshot != nil {
@@ -152,6 +158,9 @@ func (call *Call) code(c *coder) error {
 	if call.Op == SettleUsage {
 		c.texts(&call.Usage, &call.Model)
 		c.flags(&call.SkipUnpriced)
+	}
+	if call.Op == ReportDenials && optional(c, &r.CachedDenials) {
+		c.cachedDenials(r.CachedDenials)
 	}
 	if op&withCalls != 0 {
 		c.flags(&call.Partial)
@@ -218,6 +227,13 @@ const (
 
 var errTooMany = &policy.InputError{Field: "request", Detail: fmt.Sprintf(
 	"has too many parts: policies may read %d headers, cookies, parameters or costs, with %d values in all", maxItems, maxValues)}
+
+func (c *coder) cachedDenials(report *policy.CachedDenials) {
+	c.int(&report.Count)
+	for i := range list(c, &report.DeniedBy, maxItems) {
+		c.texts(&report.DeniedBy[i])
+	}
+}
 
 func (c *coder) costs(costs *policy.Costs) {
 	var names []string

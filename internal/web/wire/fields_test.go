@@ -23,12 +23,13 @@ func TestEveryFieldOfARequestReachesANode(t *testing.T) {
 		Files:   "internal/web/wire/call.go",
 		Samples: []policy.Request{request},
 		Carry: func(sent policy.Request) (policy.Request, error) {
-			got, err := carry(Call{Op: Acquire, Request: sent, Snapshot: sent.Attributes.(*Snapshot)})
+			got, err := carry(Call{Op: ReportDenials, Request: sent, Snapshot: sent.Attributes.(*Snapshot)})
 			return got.Request, err
 		},
 		Exceptions: map[string]string{
-			"Isolated": "the node sets it for every remote caller",
-			"Scope":    "the node takes it from the caller's token",
+			"Isolated":      "the node sets it for every remote caller",
+			"CachesDenials": "the node sets it for every call of this protocol",
+			"Scope":         "the node takes it from the caller's token",
 		},
 	}.Check(t)
 }

@@ -71,7 +71,8 @@ func (r *Reply) code(c *coder) {
 	number(c, &r.TTL)
 	c.decision(&r.Decision)
 	// The remaining fields are left out from the end while they are empty.
-	writesCause := !c.reading && r.Decision.Cause != 0
+	writesCacheFor := !c.reading && r.Decision.CacheFor != 0
+	writesCause := writesCacheFor || (!c.reading && r.Decision.Cause != 0)
 	writesSpills := writesCause || (!c.reading && slices.ContainsFunc(r.Decision.Limits, isPooled))
 	writesCharged := writesSpills || r.Charged != ""
 	writesBilling := writesCharged || (!c.reading && hasBilling(&r.Decision))
@@ -86,6 +87,9 @@ func (r *Reply) code(c *coder) {
 	}
 	if len(c.in.Rest) > 0 || writesCause {
 		number(c, &r.Decision.Cause)
+	}
+	if len(c.in.Rest) > 0 || writesCacheFor {
+		number(c, &r.Decision.CacheFor)
 	}
 }
 

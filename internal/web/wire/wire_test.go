@@ -53,10 +53,10 @@ func TestDecisionsArriveWhole(t *testing.T) {
 
 func TestRequestsArriveWhole(t *testing.T) {
 	t.Parallel()
-	sent := Call{Op: Acquire, Token: "t"}
+	sent := Call{Op: ReportDenials, Token: "t"}
 	got := Call{}
 	// The node sets Scope from the token, so a client must not be able to send it.
-	fill(reflect.ValueOf(&sent.Request).Elem(), new(int64), map[string]bool{"Attributes": true, "Limit": true, "MoreLimits": true, "Isolated": true, "Scope": true})
+	fill(reflect.ValueOf(&sent.Request).Elem(), new(int64), map[string]bool{"Attributes": true, "Limit": true, "MoreLimits": true, "Isolated": true, "Scope": true, "CachesDenials": true})
 	sent.Request.MoreLimits = &[]limiter.Limit{{Name: "l", Algorithm: limiter.SlidingLog, Count: 100, Period: 24 * time.Hour}}
 	sent.Request.Limit = &limiter.Limit{Name: "l", Algorithm: limiter.TokenBucket, Count: 3, Burst: 9, Period: 1500 * time.Microsecond, Unit: limiter.Bytes}
 	if err := got.Decode(sent.Encode()); err != nil || !reflect.DeepEqual(got, sent) {
