@@ -37,6 +37,7 @@ func (c *Client) Adjust(ctx context.Context, a policy.Adjustment) (policy.Decisi
 // Erase resets a key, deletes its stored text and its past periods, and reports whether there were
 // any. It needs an admin token. Repeating it after an error is safe.
 func (c *Client) Erase(ctx context.Context, t policy.Target) (found bool, err error) {
+	c.reportDenials(ctx.Done()) // a later report would put the key into the history again
 	answer, err := c.postTarget(ctx, "/v1/erase", &policy.Adjustment{Target: t})
 	if err != nil {
 		return false, err
@@ -110,6 +111,7 @@ func (c *Client) sendTarget(ctx context.Context, path string, call *wire.Call) (
 	}
 	c.nameKnownOutlines(r)
 	response, err := c.pool.Do(ctx, r)
+	c.denials.end()
 	answer := targetAnswer{Response: response}
 	switch {
 	case err != nil:

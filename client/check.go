@@ -40,7 +40,10 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exchange {
 	x := exchanges.Get().(*exchange)
 	*x = c.newCheck(op, r)
-	c.runOne(ctx, x)
+	if x.err == nil && !c.answerFromCache(x) {
+		c.runOne(ctx, x)
+		c.noteDenial(x)
+	}
 	return x
 }
 
@@ -58,6 +61,8 @@ func (c *Client) runOne(ctx context.Context, x *exchange) {
 // result returns the node's decision or, without one, that of the failure mode.
 func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, error) {
 	switch {
+	case x.cached:
+		return x.reply.Decision, nil
 	case x.err == nil:
 		x.reply.CopyCharged(x.call.Request.Attributes)
 		if x.reply.Err != nil && !x.reply.Decision.Allowed {
@@ -119,13 +124,14 @@ func (c *Client) CheckAll(ctx context.Context, rs []policy.Request) []policy.Out
 	valid := make([]*exchange, 0, len(rs))
 	for i := range rs {
 		all[i] = c.newCheck(wire.Check, &rs[i])
-		if all[i].err == nil {
+		if all[i].err == nil && !c.answerFromCache(&all[i]) {
 			valid = append(valid, &all[i])
 		}
 	}
 	c.run(ctx, valid...)
 	outcomes := make([]policy.Outcome, len(rs))
 	for i := range all {
+		c.noteDenial(&all[i])
 		outcomes[i].Decision, outcomes[i].Err = c.result(ctx, &all[i])
 	}
 	return outcomes

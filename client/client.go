@@ -43,6 +43,7 @@ type Client struct {
 	retrier  remote.Batcher // for calls with an ID, whose batches may be sent again
 	waits    waiter.Scheduler
 	outlines outlines
+	denials  denialCache
 	flood    flood
 	meter    load.Meter // probes only when a call is late
 	watching sync.Once
@@ -85,8 +86,8 @@ func newClient(o Options, dial func(ctx context.Context, network, address string
 		},
 	})
 	routescope.Of(c).NoteServers(urls)
-	c.batcher = remote.Batcher{Send: c.sendOnce, Max: wire.MaxCalls}
-	c.retrier = remote.Batcher{Send: c.sendWithRetries, Max: wire.MaxCalls}
+	c.connectBatcher(&c.batcher, false)
+	c.connectBatcher(&c.retrier, true)
 	c.waits = waiter.Scheduler{Checker: waitBackend{c}, Leases: waitBackend{c}, Closing: c.life.Done(), Closed: ErrClosed, Final: ErrUncertain}
 	return c, nil
 }

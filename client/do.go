@@ -64,6 +64,9 @@ func (c *Client) doWithin(ctx context.Context, timeout time.Duration, method, ta
 		return false, &StatusError{Status: response.Status}
 	}
 	response, err := c.pool.Do(ctx, r)
+	if method != http.MethodGet {
+		c.denials.end() // it may have been a reset or an override
+	}
 	if failure, ok := errors.AsType[*remote.Error](err); ok {
 		response = failure.Response
 		if response == nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/durable"
@@ -38,6 +37,12 @@ type exchange struct {
 	throttled bool
 	// urgent is set during a flood of other policies.
 	urgent bool
+
+	// cached is set if the reply is from the client's cache of denials.
+	cached bool
+	// cacheFor is for how long that cache may keep a node's reply, and generation is that of the cache when x began.
+	cacheFor   time.Duration
+	generation uint64
 }
 
 // mayHaveChanged reports whether an earlier attempt of x may have changed a count.
@@ -61,6 +66,9 @@ func (c *Client) do(ctx context.Context, call wire.Call) (*wire.Reply, error) {
 		return &x.reply, x.err
 	}
 	c.run(ctx, x)
+	if call.Op == wire.Settle || call.Op == wire.SettleUsage {
+		c.denials.end()
+	}
 	if x.err != nil {
 		return &x.reply, x.err
 	}
@@ -75,8 +83,8 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 
 	var waited time.Duration // without the time to read requests, which their senders control
 	for round := 0; len(xs) > 0; round++ {
-		xs = c.submit(ctx, xs)
 		began := time.Now()
+		xs = c.submit(ctx, xs)
 		for _, x := range xs {
 			c.await(ctx, x)
 		}
@@ -171,6 +179,8 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 		x.reply = wire.Reply{}
 		x.err = &unavailableError{err, true}
 	}
+	x.cacheFor = x.reply.Decision.CacheFor
+	x.reply.Decision.CacheFor = 0 // it is not for the caller, whose cache would add to the client's
 	if errors.Is(x.reply.Err, policy.ErrOverloaded) {
 		c.flood.noteRefusal(x.sent)
 	}
@@ -198,82 +208,11 @@ func (c *Client) record(x *exchange) {
 	}
 }
 
-func (c *Client) sendOnce(calls [][]byte, deadline time.Time) ([][]byte, error) {
-	return c.sendBatch(calls, deadline, false)
-}
-
-func (c *Client) sendWithRetries(calls [][]byte, deadline time.Time) ([][]byte, error) {
-	return c.sendBatch(calls, deadline, true)
-}
-
-// sendBatch returns a reply for each call. withIDs says that every call has an ID, so that the
-// batch may go to another node after it may have been executed.
-func (c *Client) sendBatch(calls [][]byte, deadline time.Time, withIDs bool) ([][]byte, error) {
-	var answer wire.Answer
-	r := c.batchRequest(calls, &answer)
-	// In a flood, a second node would get more work, and could refuse a check that the first has charged.
-	r.Idempotent = withIDs && !c.flood.ongoing()
-	r.Header.Set(wire.TimeoutHeader, c.statedTimeout(deadline, r.Idempotent))
-	began := time.Now()
-	response, err := c.pool.Do(context.Background(), r)
-	if err != nil && c.pool.AllRefuse() {
-		c.flood.end()
-	}
-	if err == nil && response.Resent {
-		markResent(answer.Replies)
-	}
-	if err == nil {
-		c.askOtherNodes(calls, answer.Replies, response, began, deadline)
-	}
-	if failure, ok := errors.AsType[*remote.Error](err); ok && len(calls) == 1 && !failure.Uncertain &&
-		failure.Response != nil && failure.Response.Status == http.StatusRequestEntityTooLarge {
-		return nil, wire.ErrTooLarge // a large request must not reach the failure mode, which may admit it
-	}
-	return answer.Replies, refusedOrUnavailable(err)
-}
-
-// batchRequest returns a request that has a node execute the calls, and decodes its answer.
-func (c *Client) batchRequest(calls [][]byte, answer *wire.Answer) *remote.Request {
-	r := &remote.Request{Method: http.MethodPost, Target: "/v1/check/batch", Header: c.header(wire.MediaType), Body: wire.EncodeBatch(calls)}
-	c.expectAnswer(r, len(calls), answer)
-	return r
-}
-
-// nameKnownOutlines tells the node which outlines its answer to r can leave out.
-func (c *Client) nameKnownOutlines(r *remote.Request) {
-	if versions := c.outlines.versions.Load(); versions != nil {
-		r.Header.Set(wire.KnownHeader, *versions)
-	}
-}
-
-// expectAnswer makes r accept only an answer with the given number of replies, and decode it.
-func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answer) {
-	c.nameKnownOutlines(r)
-	r.Accept = func(response *remote.Response) (bool, error) {
-		if response.Status != http.StatusOK || response.Header.Get("Content-Type") != wire.MediaType {
-			return notExecuted(response), unexpected(response)
-		}
-		*answer = wire.Answer{}
-		if err := answer.Decode(response.Body); err != nil || len(answer.Replies) != replies {
-			return false, wire.ErrMalformed
-		}
-		c.outlines.update(answer)
-		c.flood.noteAnswer()
-		return false, nil
-	}
-}
-
-// unexpected describes a response that is not an answer.
-func unexpected(r *remote.Response) error {
-	err := statusError(r)
-	if r.Status == http.StatusOK {
-		err.Detail = "the server is not a Murmurate node"
-	}
-	return err
-}
-
 // newCheck prepares the exchange of a check or acquisition. It sets err if r is invalid.
 func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
+	if r.CachedDenials != nil {
+		op = wire.ReportDenials
+	}
 	x := exchange{call: wire.Call{Op: op, Request: *r}, named: r.ID != ""}
 	if !x.named && c.needsID(op, r) {
 		x.call.Request.ID = rand.Text()

@@ -19,3 +19,10 @@ func (c *Client) AwaitBackground() { c.background.Wait() }
 
 // StopWatching keeps Policies from loading in the background, so that only checks update them.
 func (c *Client) StopWatching() { c.watching.Do(func() {}) }
+
+// DeniedCalls returns how many calls the cache of denials remembers.
+func (c *Client) DeniedCalls() int {
+	c.denials.mu.Lock()
+	defer c.denials.mu.Unlock()
+	return len(c.denials.calls)
+}

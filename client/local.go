@@ -12,9 +12,12 @@ import (
 // localKeys bounds the client's own counters.
 const localKeys = 100_000
 
-// ResetLocalCounts clears what the client has counted by itself, and forgets its receipts and concurrency leases.
+// ResetLocalCounts clears what the client has counted by itself, and forgets its receipts, concurrency leases and cached denials.
 // Call it between tests that share a client and have no node. The nodes' counters stay as they are.
-func (c *Client) ResetLocalCounts() { c.local.Reset() }
+func (c *Client) ResetLocalCounts() {
+	c.local.Reset()
+	c.denials.end()
+}
 
 // countsLocally reports whether the failure mode uses the client's own counters for checks like r.
 func (c *Client) countsLocally(r *policy.Request) bool {

@@ -118,5 +118,6 @@ func (c *Client) SetToken(token string) error {
 		return errors.New("client: the token contains a line break or another control character: give one token")
 	}
 	c.token.Store(&token)
+	c.denials.end() // the new token may see other policies
 	return nil
 }

@@ -19,6 +19,7 @@ func (c *Client) Pause(ctx context.Context, r policy.Request, d time.Duration) (
 	x.call.Request.TTL = d
 	if x.err == nil {
 		c.run(ctx, &x)
+		c.denials.end() // their waits may now be too short
 	}
 	if x.err != nil {
 		return policy.Decision{}, x.err

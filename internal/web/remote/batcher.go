@@ -33,6 +33,9 @@ type Batcher struct {
 	// Send returns one reply for each message, or an error for all. It must return in
 	// bounded time. deadline is the earliest of the messages, or zero.
 	Send func(messages [][]byte, deadline time.Time) (replies [][]byte, err error)
+	// Begin, if not nil, is Send in the goroutine that has submitted a lone message. It must return
+	// by leave: with the replies, or else with a function that does the rest of Send.
+	Begin func(messages [][]byte, deadline, leave time.Time) (replies [][]byte, rest func() ([][]byte, error))
 	// Max bounds the messages of a batch.
 	Max int
 
@@ -87,17 +90,34 @@ func (p *Pending) failLocked(err error) {
 }
 
 // Submit queues messages. Those of one queue are sent in order, together if they fit.
+//
+// If a single message can leave at once, Submit sends it itself, and waits a few milliseconds for the reply.
+// That spares a lone caller the switches to other goroutines.
 func (b *Batcher) Submit(messages ...*Pending) {
 	for _, p := range messages {
 		p.Done = make(chan struct{})
 	}
+	if isLone := b.enqueue(messages); isLone {
+		b.sendAlone(messages[0])
+	}
+}
+
+// enqueue queues messages, unless they are a lone one. That gets a lane instead, and the caller must send it.
+func (b *Batcher) enqueue(messages []*Pending) (isLone bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
 		for _, p := range messages {
 			p.failLocked(ErrClosed)
 		}
-		return
+		return false
+	}
+	mayLeave := b.busy < lanes && len(b.queue)+len(b.urgent) == 0 && !b.woken && !b.gathering
+	if mayLeave && len(messages) == 1 && b.Begin != nil {
+		messages[0].state = sent
+		b.busy++
+		b.senders.Add(1)
+		return true
 	}
 	for _, p := range messages {
 		if p.Urgent {
@@ -107,6 +127,28 @@ func (b *Batcher) Submit(messages ...*Pending) {
 		}
 	}
 	b.dispatchLocked()
+	return false
+}
+
+// sendAlone sends p in a lane that enqueue has taken. If the reply is slow, another goroutine
+// waits for it, so that the caller can abandon it.
+func (b *Batcher) sendAlone(p *Pending) {
+	stalled := time.Now().Add(stall)
+	leave := stalled
+	if !p.Deadline.IsZero() && p.Deadline.Before(leave) {
+		leave = p.Deadline
+	}
+	batch := []*Pending{p}
+	replies, rest := b.Begin([][]byte{p.Message}, p.Deadline, leave)
+	if rest == nil {
+		defer b.senders.Done()
+		b.deliver(batch, replies, nil, b.freeLane)
+		return
+	}
+	go func() {
+		defer b.senders.Done()
+		b.await(batch, time.Until(stalled), rest)
+	}()
 }
 
 // Abandon gives up on a message without affecting its batch. It reports whether the message
@@ -188,13 +230,6 @@ func takeLocked(queue *[]*Pending, n int) []*Pending {
 }
 
 func (b *Batcher) send(batch []*Pending) {
-	free := sync.OnceFunc(func() {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.busy--
-		b.dispatchLocked()
-	})
-	slow := time.AfterFunc(stall, free)
 	messages := make([][]byte, len(batch))
 	var deadline time.Time
 	for i, p := range batch {
@@ -203,8 +238,27 @@ func (b *Batcher) send(batch []*Pending) {
 			deadline = p.Deadline
 		}
 	}
-	replies, err := b.Send(messages, deadline)
+	b.await(batch, stall, func() ([][]byte, error) { return b.Send(messages, deadline) })
+}
+
+// await delivers the result of send to batch. It frees the batch's lane then, or after patience.
+func (b *Batcher) await(batch []*Pending, patience time.Duration, send func() ([][]byte, error)) {
+	free := sync.OnceFunc(b.freeLane)
+	slow := time.AfterFunc(patience, free)
+	replies, err := send()
 	slow.Stop()
+	b.deliver(batch, replies, err, free)
+}
+
+func (b *Batcher) freeLane() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.busy--
+	b.dispatchLocked()
+}
+
+// deliver ends the messages of batch, and calls free to free their lane.
+func (b *Batcher) deliver(batch []*Pending, replies [][]byte, err error, free func()) {
 	var orphans []*Pending
 	b.mu.Lock()
 	for i, p := range batch {

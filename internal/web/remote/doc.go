@@ -8,5 +8,7 @@
 // timed out is not used at all meanwhile, so callers do not wait for it again. Time in which this
 // process waits for a processor does not make an endpoint time out.
 //
-// A [Batcher] joins the messages of concurrent callers into one request.
+// A [Batcher] joins the messages of concurrent callers into one request. A lone caller writes its own
+// request and reads the response (begin.go, direct.go). If that takes more than a few milliseconds or
+// fails, a goroutine goes on with it, so a caller can always leave without ending the request.
 package remote

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/overload/load"
@@ -24,7 +25,10 @@ type endpoint struct {
 	server *server
 	ip     netip.Addr // zero: the URL's host is dialled
 	name   string     // for the log
-	client *http.Client
+	// base is the server's URL without a final slash, and redacted is that URL without its password.
+	base, redacted string
+	client         *http.Client
+	direct         *directConns // nil: all requests go through client
 
 	// Guarded by the pool's mu.
 	health    health
@@ -38,7 +42,7 @@ type endpoint struct {
 }
 
 func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
-	e := &endpoint{server: s, ip: ip, name: s.url.Host}
+	e := &endpoint{server: s, ip: ip, name: s.url.Host, base: strings.TrimSuffix(s.url.String(), "/"), redacted: s.url.Redacted()}
 	if ip.IsValid() {
 		e.name += " (" + ip.String() + ")"
 	}
@@ -50,10 +54,7 @@ func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
 	if config != nil {
 		config.NextProtos = nil
 	}
-	dial := p.options.Dial
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
-	}
+	dial := p.dialer(e)
 	e.client = &http.Client{Transport: &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		Protocols:           &protocols,
@@ -62,21 +63,44 @@ func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: maxIdle,
 		DisableCompression:  true,
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			// A redirect can lead to another host.
-			if host, port, _ := net.SplitHostPort(address); ip.IsValid() && host == s.url.Hostname() {
-				address = net.JoinHostPort(ip.String(), port)
-			}
-			ctx, cancel := p.withTimeout(ctx, p.options.Timeout)
-			defer cancel()
-			conn, err := dial(ctx, network, address)
-			if err != nil {
-				return nil, cmp.Or(context.Cause(ctx), err)
-			}
-			return &countingConn{Conn: conn}, nil
-		},
+		DialContext:         dial,
 	}}
+	if hasDirectConns && !s.isProxied() {
+		e.direct = newDirectConns(s.url, config, dial)
+	}
 	return e
+}
+
+// dialFunc opens a connection.
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// dialer returns the function that opens the connections of e. Each is a *countingConn.
+func (p *Pool) dialer(e *endpoint) dialFunc {
+	dial := p.options.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		// A redirect can lead to another host.
+		if host, port, _ := net.SplitHostPort(address); e.ip.IsValid() && host == e.server.url.Hostname() {
+			address = net.JoinHostPort(e.ip.String(), port)
+		}
+		ctx, cancel := p.withTimeout(ctx, p.options.Timeout)
+		defer cancel()
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, cmp.Or(context.Cause(ctx), err)
+		}
+		return &countingConn{Conn: conn}, nil
+	}
+}
+
+// closeIdle closes the idle connections of e, and those that become idle later.
+func (e *endpoint) closeIdle() {
+	e.client.CloseIdleConnections()
+	if e.direct != nil {
+		e.direct.close()
+	}
 }
 
 // better reports whether e is a better choice than other. Equally busy endpoints take turns.

@@ -80,7 +80,7 @@ func (p *Pool) Close() {
 	p.mu.Unlock()
 	p.background.Wait()
 	for _, e := range p.endpoints {
-		e.client.CloseIdleConnections()
+		e.closeIdle()
 	}
 }
 
@@ -101,12 +101,16 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Do sends r until an endpoint gives a response that r accepts. The error is an [*Error].
 func (p *Pool) Do(ctx context.Context, r *Request) (*Response, error) {
-	limit := max(p.options.Timeout, r.Timeout)
-	deadline := time.Now().Add(limit)
-	ctx, cancel := p.withTimeout(ctx, limit)
+	return p.do(ctx, r, time.Now(), p.reserve(nil))
+}
+
+// do is Do for a request that has begun already. first, which may be nil, is its first attempt.
+func (p *Pool) do(ctx context.Context, r *Request, began time.Time, first *reservation) (*Response, error) {
+	deadline := began.Add(max(p.options.Timeout, r.Timeout))
+	ctx, cancel := p.withTimeout(ctx, time.Until(deadline))
 	defer cancel()
-	for {
-		response, failure := p.try(ctx, deadline, r, nil)
+	for next := first; ; next = p.reserve(nil) {
+		response, failure := p.tryAt(ctx, deadline, r, nil, next)
 		if response != nil {
 			return response, nil
 		}
@@ -134,10 +138,15 @@ func (p *Pool) DoElsewhere(ctx context.Context, r *Request, answered []*Response
 // try sends r to the best endpoint that was not tried, and then to others as far as that is safe.
 // It returns neither a response nor a cause if there is no such endpoint.
 func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []*endpoint) (*Response, Error) {
-	e, spares := p.pick(tried)
-	if e == nil {
+	return p.tryAt(ctx, deadline, r, tried, p.reserve(tried))
+}
+
+// tryAt is try with an endpoint that has been reserved already. at may be nil.
+func (p *Pool) tryAt(ctx context.Context, deadline time.Time, r *Request, tried []*endpoint, at *reservation) (*Response, Error) {
+	if at == nil {
 		return nil, Error{}
 	}
+	e, spares := at.endpoint, at.spares
 	// An endpoint gets half of the time if one other could follow, and a third if there are more.
 	parts := 1 + min(spares, 2) // leave time for two more attempts at most
 	patience := max(time.Until(deadline), 0) / time.Duration(parts)
@@ -159,7 +168,7 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 				cancel(errTimeout)
 			}
 		})
-		result = e.send(both, r, new(writeTracker))
+		result = e.send(both, r, &at.progress)
 		p.finish(ctx, e, &result)
 		hedged = !timer.stop()
 		if hedged {
@@ -169,7 +178,7 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 			<-done
 		}
 	} else {
-		result = p.sendUnlessSlowToConnect(ctx, e, r, patience, parts)
+		result = p.sendUnlessSlowToConnect(ctx, at, r, patience, parts)
 		p.finish(ctx, e, &result)
 	}
 	if result.err == nil {
@@ -194,28 +203,36 @@ func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []
 }
 
 // sendUnlessSlowToConnect makes one attempt. If it is one of several parts, patience bounds its time to connect.
-func (p *Pool) sendUnlessSlowToConnect(ctx context.Context, e *endpoint, r *Request, patience time.Duration, parts int) attempt {
-	var progress writeTracker
+func (p *Pool) sendUnlessSlowToConnect(ctx context.Context, at *reservation, r *Request, patience time.Duration, parts int) attempt {
 	if parts == 1 {
-		return e.send(ctx, r, &progress)
+		return at.endpoint.send(ctx, r, &at.progress)
 	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	connecting := p.afterTimeout(patience, parts, func() {
-		if progress.conn.Load() == nil {
+		if at.progress.conn.Load() == nil {
 			cancel(errTimeout)
 		}
 	})
 	defer connecting.stop()
-	return e.send(ctx, r, &progress)
+	return at.endpoint.send(ctx, r, &at.progress)
 }
 
-// pick reserves the best endpoint that is not hung and was not tried, if there is one. spares
-// counts the others that are likely to answer.
-func (p *Pool) pick(tried []*endpoint) (best *endpoint, spares int) {
+// reservation is an endpoint that has been chosen for one attempt. [Pool.finish] releases it.
+type reservation struct {
+	endpoint *endpoint
+	// spares counts the other endpoints that are likely to answer.
+	spares   int
+	progress writeTracker
+}
+
+// reserve returns the best endpoint that is not hung and was not tried, or nil.
+func (p *Pool) reserve(tried []*endpoint) *reservation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	var best *endpoint
+	spares := 0
 	for _, e := range p.endpoints {
 		if e.health == hung || slices.Contains(tried, e) {
 			continue
@@ -228,12 +245,12 @@ func (p *Pool) pick(tried []*endpoint) (best *endpoint, spares int) {
 		}
 	}
 	if best == nil {
-		return nil, 0
+		return nil
 	}
 	p.turn++
 	best.inFlight++
 	best.picked = p.turn
-	return best, max(spares-1, 0)
+	return &reservation{endpoint: best, spares: max(spares-1, 0)}
 }
 
 // finish releases an endpoint and records how it did.

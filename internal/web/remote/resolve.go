@@ -26,8 +26,13 @@ type server struct {
 // resolvable reports whether the host is a name that the pool dials itself, without a proxy.
 func (s *server) resolvable() bool {
 	_, notIP := netip.ParseAddr(s.url.Hostname())
-	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: s.url})
-	return notIP != nil && proxy == nil
+	return notIP != nil && !s.isProxied()
+}
+
+// isProxied reports whether the environment names a proxy for s. An invalid one counts, so that net/http reports it.
+func (s *server) isProxied() bool {
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: s.url})
+	return proxy != nil || err != nil
 }
 
 // follow keeps one endpoint for each address of s. A failed lookup changes nothing.
@@ -62,7 +67,7 @@ func (p *Pool) setAddresses(s *server, ips []netip.Addr) {
 	p.endpoints = slices.DeleteFunc(p.endpoints, func(e *endpoint) bool {
 		e.removed = e.server == s && !slices.Contains(ips, e.ip)
 		if e.removed {
-			e.client.CloseIdleConnections() // also those that become idle later
+			e.closeIdle()
 		}
 		return e.removed
 	})

@@ -3,16 +3,12 @@ package remote
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -66,33 +62,122 @@ type attempt struct {
 	closing   bool // the response had Connection: close
 }
 
-// send makes one attempt, and records in progress how far it has come.
-//
-// net/http sends a POST or DELETE again only if no byte of it was written, which is safe.
+// send makes one attempt, or completes the one that progress has begun. It records there how far it has come.
 func (e *endpoint) send(ctx context.Context, r *Request, progress *writeTracker) attempt {
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: progress.reset, GotConn: progress.watch})
-	request, err := http.NewRequestWithContext(ctx, r.Method, strings.TrimSuffix(e.server.url.String(), "/")+r.Target, bytes.NewReader(r.Body))
+	exchange := e.exchangeThroughTransport
+	if e.goesDirect(r) {
+		exchange = e.exchangeDirectly
+	}
+	response, body, err := exchange(ctx, r, progress)
 	if err != nil {
-		return attempt{err: withoutURL(err)}
+		return attempt{err: withoutURL(err), uncertain: progress.wrote()}
+	}
+	return e.judge(r, response, body)
+}
+
+// goesDirect reports whether r is sent on a direct connection.
+func (e *endpoint) goesDirect(r *Request) bool {
+	return e.direct != nil && !r.Redirects && len(r.Body) <= maxDirectBody
+}
+
+func (e *endpoint) newRequest(ctx context.Context, r *Request) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, r.Method, e.base+r.Target, bytes.NewReader(r.Body))
+	if err != nil {
+		return nil, err
 	}
 	request.Header = r.Header
+	if user := request.URL.User; user != nil && r.Header.Get("Authorization") == "" {
+		password, _ := user.Password()
+		request.Header = r.Header.Clone()
+		request.SetBasicAuth(user.Username(), password)
+	}
+	return request, nil
+}
+
+// exchangeThroughTransport has net/http send r. That sends a POST or DELETE again only if no byte of
+// it was written, which is safe.
+func (e *endpoint) exchangeThroughTransport(ctx context.Context, r *Request, progress *writeTracker) (*http.Response, []byte, error) {
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: progress.reset, GotConn: progress.watch})
+	request, err := e.newRequest(ctx, r)
+	if err != nil {
+		return nil, nil, err
+	}
 	client := *e.client
 	if !r.Redirects {
 		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
-	if request.URL.User != nil {
-		request.Header = r.Header.Clone() // net/http adds the credentials
-	}
 	response, err := client.Do(request)
 	if err != nil {
-		return attempt{err: withoutURL(err), uncertain: progress.wrote()}
+		return nil, nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, err := readBody(response)
-	if err != nil {
-		return attempt{err: err, uncertain: true}
+	return response, body, err
+}
+
+// exchangeDirectly writes r to a direct connection, unless progress has one already, and reads the response.
+func (e *endpoint) exchangeDirectly(ctx context.Context, r *Request, progress *writeTracker) (*http.Response, []byte, error) {
+	if progress.direct == nil {
+		if err := e.writeDirectly(ctx, r, progress); err != nil {
+			return nil, nil, err
+		}
 	}
-	received := &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: e.server.url.Redacted(), Target: r.Target, from: e}
+	c := progress.direct
+	if progress.writeErr != nil {
+		c.discard()
+		return nil, nil, progress.writeErr
+	}
+	response, body, err := c.read(ctx)
+	if err != nil {
+		c.discard()
+		return nil, nil, err
+	}
+	e.direct.put(c, response)
+	return response, body, nil
+}
+
+// writeDirectly writes r to an idle or a new connection. Without an error, progress has that connection.
+func (e *endpoint) writeDirectly(ctx context.Context, r *Request, progress *writeTracker) error {
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	request, err := e.newRequest(ctx, r)
+	if err != nil {
+		return err
+	}
+	if e.writeToIdle(request, progress); progress.direct != nil {
+		return nil
+	}
+	c, err := e.direct.connect(ctx)
+	if err != nil {
+		return err
+	}
+	request.Body, _ = request.GetBody() // a failed write may have consumed it; bytes cannot fail
+	progress.direct = c
+	progress.writeErr = c.write(request, progress)
+	return nil
+}
+
+// writeToIdle writes request to an idle connection, and gives that to progress. If there is none, or it
+// takes no byte, progress gets no connection.
+func (e *endpoint) writeToIdle(request *http.Request, progress *writeTracker) {
+	c := e.direct.take()
+	if c == nil {
+		return
+	}
+	err := c.write(request, progress)
+	if err != nil && !progress.wrote() {
+		c.discard()
+		progress.reset("")
+		return
+	}
+	progress.direct = c
+	progress.writeErr = err
+}
+
+// judge asks r whether it accepts a response.
+func (e *endpoint) judge(r *Request, response *http.Response, body []byte) attempt {
+	received := &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: e.redacted, Target: r.Target, from: e}
 	a := attempt{response: received, closing: response.Close}
 	unread, err := r.Accept(a.response)
 	a.err = err
@@ -116,47 +201,4 @@ func withoutURL(err error) error {
 		return wrapped.Err
 	}
 	return err
-}
-
-// writeTracker finds out whether any byte of a request was written.
-type writeTracker struct {
-	conn   atomic.Pointer[countingConn] // nil until the request has a connection
-	before int64                        // what conn had written by then
-}
-
-// reset is called before each connection that net/http uses for the request.
-func (t *writeTracker) reset(string) { t.conn.Store(nil) }
-
-func (t *writeTracker) watch(info httptrace.GotConnInfo) {
-	conn := info.Conn
-	for secure, ok := conn.(*tls.Conn); ok; secure, ok = conn.(*tls.Conn) {
-		conn = secure.NetConn()
-	}
-	counting, ok := conn.(*countingConn)
-	if !ok { // wrapped by a proxy dialler: assume that it is written to
-		t.before = -1
-		t.conn.Store(new(countingConn))
-		return
-	}
-	t.before = counting.written.Load()
-	t.conn.Store(counting)
-}
-
-// wrote is called after the request has failed, when net/http has closed its connection.
-func (t *writeTracker) wrote() bool {
-	conn := t.conn.Load()
-	return conn != nil && conn.written.Load() != t.before
-}
-
-// countingConn counts the bytes that were written, or are being written.
-type countingConn struct {
-	net.Conn
-	written atomic.Int64
-}
-
-func (c *countingConn) Write(b []byte) (int, error) {
-	c.written.Add(int64(len(b)))
-	n, err := c.Conn.Write(b)
-	c.written.Add(int64(n - len(b)))
-	return n, err
 }

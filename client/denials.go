@@ -1,0 +1,218 @@
+package client
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/web/remote"
+	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+const (
+	// hotDenials is how many denials of one call in a denialPeriod make the client cache them.
+	hotDenials   = 20
+	denialPeriod = time.Second
+	// maxDeniedCalls and maxDeniedCallBytes bound the memory of a denialCache.
+	maxDeniedCalls     = 1024
+	maxDeniedCallBytes = 4 << 10
+)
+
+// denialCache answers the calls of a key that is far over its limit, and counts those answers for the nodes.
+// A node says which denials may be cached, and for how long. The zero value is empty.
+type denialCache struct {
+	// generation changes after each call that may have freed units. A denial is valid only in the
+	// generation in which it was requested.
+	generation atomic.Uint64
+	// hasHot is set while a call is hot. Other checks need not look at the cache until then.
+	hasHot atomic.Bool
+
+	mu sync.Mutex
+	// calls is by encoded call. It is nil unless a goroutine runs [Client.sweepDenials].
+	calls map[string]*deniedCall
+}
+
+// deniedCall is a call that has been denied in the current or the previous period.
+type deniedCall struct {
+	denials int  // in the current period, with those from the cache
+	isHot   bool // it has had hotDenials in the current or the previous period
+
+	// The remaining fields are valid once it is hot.
+	decision        policy.Decision
+	received, until time.Time
+	generation      uint64
+	unreported      int64 // answers from the cache
+}
+
+// end makes all denials that have been requested so far invalid.
+func (d *denialCache) end() { d.generation.Add(1) }
+
+// identityOf returns what x shares with the calls that would get the same denial, or nil if none may.
+func identityOf(x *exchange) []byte {
+	if x.named {
+		return nil // only the owner knows whether it has admitted that ID
+	}
+	call := x.call
+	call.Request.ID = ""
+	identity := call.Encode()
+	if len(identity) > maxDeniedCallBytes {
+		return nil
+	}
+	return identity
+}
+
+// answerFromCache gives x a cached denial, and reports whether there is one. If not, x must be
+// sent, and then passed to noteDenial.
+func (c *Client) answerFromCache(x *exchange) bool {
+	x.generation = c.denials.generation.Load()
+	if !c.denials.hasHot.Load() {
+		return false
+	}
+	report := c.denials.answer(x, identityOf(x))
+	if report != nil {
+		c.batcher.Submit(report)
+	}
+	return x.cached
+}
+
+// answer gives x the denial of identity, if that is valid. Otherwise it returns any report that is due.
+func (d *denialCache) answer(x *exchange, identity []byte) (report *remote.Pending) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	call := d.calls[string(identity)]
+	if call == nil {
+		return nil
+	}
+	now := time.Now()
+	if !now.Before(call.until) || call.generation != x.generation || call.unreported == policy.MaxCachedDenials {
+		return call.takeReport(identity)
+	}
+	call.denials++
+	call.unreported++
+	x.reply.Decision = aged(call.decision, now.Sub(call.received))
+	x.cached = true
+	return nil
+}
+
+// aged returns a copy of a denial that has been cached for so long.
+func aged(d policy.Decision, age time.Duration) policy.Decision {
+	d.Result = d.Aged(age)
+	d.Source = limiter.SourceDeniedCache
+	d.Limits = slices.Clone(d.Limits)
+	for i := range d.Limits {
+		l := &d.Limits[i]
+		l.Result = l.Aged(age)
+		l.Source = limiter.SourceDeniedCache
+	}
+	return d
+}
+
+// takeReport returns the message that reports the answers from the cache, or nil if there are none.
+func (call *deniedCall) takeReport(identity []byte) *remote.Pending {
+	if call.unreported == 0 {
+		return nil
+	}
+	var report wire.Call
+	_ = report.Decode(identity) // a node has accepted it
+	report.Op = wire.ReportDenials
+	report.Request.CachedDenials = &policy.CachedDenials{Count: call.unreported, DeniedBy: call.decision.DeniedBy()}
+	call.unreported = 0
+	return &remote.Pending{Message: report.Encode()}
+}
+
+// noteDenial counts the reply to x if it is a denial that may be cached, and caches it if the call is hot.
+func (c *Client) noteDenial(x *exchange) {
+	if x.err != nil || x.cacheFor == 0 {
+		return
+	}
+	identity := identityOf(x)
+	if identity == nil {
+		return
+	}
+
+	d := &c.denials
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.calls == nil {
+		if !c.spawn(c.sweepDenials) {
+			return
+		}
+		d.calls = make(map[string]*deniedCall)
+	}
+	call := d.calls[string(identity)]
+	if call == nil {
+		if len(d.calls) == maxDeniedCalls {
+			return // the next sweep makes room
+		}
+		call = new(deniedCall)
+		d.calls[string(identity)] = call
+	}
+
+	call.denials++
+	call.isHot = call.isHot || call.denials >= hotDenials
+	if call.isHot {
+		d.hasHot.Store(true)
+		call.decision = aged(x.reply.Decision, 0) // the caller may change the original
+		call.received = time.Now()
+		call.until = x.sent.Add(x.cacheFor)
+		call.generation = x.generation
+	}
+}
+
+// sweepDenials ends each period, until no call is hot or the client closes.
+func (c *Client) sweepDenials() {
+	for isEmpty := false; !isEmpty; {
+		select {
+		case <-time.After(denialPeriod):
+		case <-c.life.Done():
+		}
+		var reports []*remote.Pending
+		reports, isEmpty = c.denials.endPeriod(c.life.Err() != nil)
+		c.batcher.Submit(reports...) // a failed report loses only statistics
+	}
+}
+
+// endPeriod returns all reports. It drops the calls that were not hot in this period, or all if isLast is set.
+func (d *denialCache) endPeriod(isLast bool) (reports []*remote.Pending, isEmpty bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	reports = d.takeReportsLocked()
+	for identity, call := range d.calls {
+		if isLast || call.denials < hotDenials {
+			delete(d.calls, identity)
+			continue
+		}
+		call.denials = 0
+	}
+	if len(d.calls) == 0 {
+		d.calls = nil
+		d.hasHot.Store(false)
+	}
+	return reports, d.calls == nil
+}
+
+func (d *denialCache) takeReportsLocked() (reports []*remote.Pending) {
+	for identity, call := range d.calls {
+		if call.unreported > 0 {
+			reports = append(reports, call.takeReport([]byte(identity)))
+		}
+	}
+	return reports
+}
+
+// reportDenials sends all reports, and waits for their replies unless done is closed first.
+func (c *Client) reportDenials(done <-chan struct{}) {
+	c.denials.mu.Lock()
+	reports := c.denials.takeReportsLocked()
+	c.denials.mu.Unlock()
+	c.batcher.Submit(reports...)
+	for _, report := range reports {
+		select {
+		case <-report.Done:
+		case <-done:
+		}
+	}
+}
