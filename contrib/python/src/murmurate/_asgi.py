@@ -7,6 +7,7 @@ import wsgiref.headers
 from collections import deque
 from collections.abc import Awaitable, Callable, Container, Iterable, MutableMapping, Sequence
 from contextlib import suppress
+from functools import partial
 from http import HTTPStatus
 from typing import Any, Unpack
 
@@ -23,6 +24,7 @@ from ._paths import describe_paths
 from ._proxies import is_under_uvicorn
 from ._routing import Flatten, application_place, mounts_of, walk
 from ._start import UnsafeNameError, Use, check_start
+from ._tighter import LIMIT_HEADERS
 from ._verdict import Pass, Refusal, with_limits
 
 Scope = MutableMapping[str, Any]
@@ -33,6 +35,7 @@ Send = Callable[[Message], Awaitable[None]]
 # How many layers of middleware are searched for the application.
 _MAX_WRAPPERS = 32
 _COMMON_NAMES = frozenset(name.encode() for name in COMMON_HEADERS)
+_LIMIT_NAMES = frozenset(name.encode() for name in LIMIT_HEADERS)
 _RESPONSE_STARTS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
 
 
@@ -65,7 +68,7 @@ class ASGIMiddleware:
         caller = Caller(receive) if self._only_failures and scope["type"] == "http" else None
         inbox = _Inbox(scope, caller.receive if caller else receive)
         try:
-            incoming = describe(scope, self._application, inbox.peek_body)
+            incoming = ASGIRequest(scope, self._application, inbox.peek_body)
             verdict = await self._gate.enter(scope, scope, incoming, self._place)
             if isinstance(verdict, Refusal):
                 return await self._refuse(scope, inbox.receive, send, verdict)
@@ -73,14 +76,15 @@ class ASGIMiddleware:
                 await verdict.admission._take_turn(inbox.sleep)
         except _CallerLeftError:
             return None
+        if verdict.admission._is_plain and not verdict.refund:  # nothing depends on how the response ends
+            return await self.app(scope, inbox.receive, partial(_send_with_limits, send, verdict))
         outbox = _Outbox(send, verdict, caller)
         try:
             await self.app(scope, inbox.receive, outbox.send)
         finally:
-            if not verdict.admission._is_plain:
-                # A framework may hide that it has canceled a stream or caught an exception, so the response decides.
-                failed = not outbox.ended or outbox.status == HTTPStatus.INTERNAL_SERVER_ERROR
-                await verdict.admission._end(aborted=failed and scope["type"] == "http")
+            # A framework may hide that it has canceled a stream or caught an exception, so the response decides.
+            failed = not outbox.ended or outbox.status == HTTPStatus.INTERNAL_SERVER_ERROR
+            await verdict.admission._end(aborted=failed and scope["type"] == "http")
 
     async def _refuse(self, scope: Scope, receive: Receive, send: Send, refusal: Refusal) -> None:
         response = await self._gate.own_denial(scope, refusal) if scope["type"] == "http" else None
@@ -186,7 +190,7 @@ class _Inbox:
             self._others.append(message)
 
 
-class _Request(Incoming):
+class ASGIRequest(Incoming):
     proxy_advice = "give the proxy's address to the server, as with uvicorn --forwarded-allow-ips"
 
     def __init__(self, scope: Scope, app: object, peek_body: PeekBody) -> None:
@@ -195,6 +199,7 @@ class _Request(Incoming):
         self._scope = scope
         self._app = app
         self._peek_body = peek_body
+        self._headers: Headers | None = None
 
     def has_proxy_setting(self) -> bool:
         return is_under_uvicorn()
@@ -206,17 +211,15 @@ class _Request(Incoming):
         return str(self._scope.get("query_string", b""), "latin-1")
 
     def headers(self) -> Headers:
-        return _decode_headers(self._scope["headers"])
+        if self._headers is None:
+            self._headers = _decode_headers(self._scope["headers"])
+        return self._headers
 
     def uncommon_headers(self) -> Headers:
-        return _decode_headers(self._scope["headers"], _COMMON_NAMES)
+        return self._headers or _decode_headers(self._scope["headers"], _COMMON_NAMES)
 
     async def peek_body(self, allowance: Allowance) -> bytes:
         return await self._peek_body(allowance)
-
-
-def describe(scope: Scope, app: object, peek_body: PeekBody) -> Incoming:
-    return _Request(scope, app, peek_body)
 
 
 def _paths(scope: Scope, app: object) -> dict[str, object]:
@@ -261,6 +264,10 @@ def peer_of(scope: Scope) -> str | None:
     return None if is_tcp else UNIX_PEER
 
 
+async def _send_with_limits(send: Send, verdict: Pass, message: Message) -> None:
+    await send(start_with_limits(message, [verdict]) if message["type"] in _RESPONSE_STARTS else message)
+
+
 class _Outbox:
     """Adds the headers to a response, and notices its end."""
 
@@ -276,8 +283,7 @@ class _Outbox:
         if message["type"] in _RESPONSE_STARTS:
             self.status = message.get("status")
             message = start_with_limits(message, [self._verdict])
-            if not self._verdict.admission._is_plain:
-                self._unsent = _declared_length(message)
+            self._unsent = _declared_length(message)
             if self._verdict.refund:
                 has_left = self._caller and await self._caller.has_left()
                 if not has_left:
@@ -299,9 +305,16 @@ def _declared_length(start: Message) -> float:
 
 def start_with_limits(start: Message, passes: Sequence[Pass]) -> Message:
     """Is `with_limits` for the first message of a response."""
-    own = _decode_headers(start.get("headers") or ())
-    status = start.get("status", HTTPStatus.SWITCHING_PROTOCOLS)
-    return {**start, "headers": encode_headers(with_limits(own, status, passes))}
+    headers = list(start.get("headers") or ())
+    for verdict in reversed(passes):
+        added = [(name.lower().encode(), text.encode()) for name, text in verdict.node_headers]
+        names = {name.lower() for name, _ in headers}
+        if names.isdisjoint(_LIMIT_NAMES) and names.isdisjoint(dict(added)):
+            headers += added
+        else:
+            status = start.get("status", HTTPStatus.SWITCHING_PROTOCOLS)
+            headers = encode_headers(with_limits(_decode_headers(headers), status, [verdict]))
+    return {**start, "headers": headers}
 
 
 async def judge(verdict: Pass, start: Message) -> None:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
@@ -11,7 +11,7 @@ from ._errors import RefusedError, UnavailableError
 from ._fields import JSON
 from ._stalls import Stalls
 from ._tasks import TaskRuntime
-from ._transport import ADMIT_BATCH, SMALL_CALL_BYTES, Transport
+from ._transport import ADMIT, ADMIT_BATCH, SMALL_CALL_BYTES, Transport
 
 T = TypeVar("T")
 
@@ -44,12 +44,10 @@ class Batcher:
         self._latest = 0
         self._ended_alone = -1
 
-    async def admit(
-        self, body: bytes, parse: Callable[[JSON], T], send_alone: Callable[[], Awaitable[T]], *, idempotent: bool
-    ) -> T:
-        """Returns the answer to a call to /v1/admit, from a batch or from `send_alone`."""
+    async def admit(self, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool) -> T:
+        """Returns the answer to a call to /v1/admit, which may have been part of a batch."""
         if len(body) > _ROOM // 2 or time.monotonic() < self._refused_until:
-            return await send_alone()
+            return await self._transport.post(ADMIT, body, parse, idempotent=idempotent, skip_hung=True)
         # While requests come one at a time, waiting for others would only cost a turn of the loop.
         expects_others = self._ended_alone != self._latest
         self._latest += 1
@@ -61,7 +59,7 @@ class Batcher:
 
         request = self._stalls.begin()
         try:
-            return await send_alone()
+            return await self._transport.post(ADMIT, body, parse, idempotent=idempotent, skip_hung=True)
         finally:
             self._stalls.end(request)
             self._ended_alone = number

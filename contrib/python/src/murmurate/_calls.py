@@ -172,31 +172,29 @@ class Calls:
             await self.runtime.sleep(seconds)
             seconds = min(seconds * 2, 2)
 
-    async def admit(
-        self, call: JSON, parse: Callable[[JSON], T], *, mode: str | None, refundable: bool, only_failures: bool
-    ) -> T:
-        """Decides a request for the middleware. Raises OverBudgetError if a node has no room for the call.
+    def admit(self, call: JSON, parse: Callable[[JSON], T]) -> Awaitable[T]:
+        """Decides a request for the middleware, which must pass an UnavailableError to `note_unanswered`."""
+        body = encode(call)
+        if self._batcher is None:
+            return self.transport.post(ADMIT, body, parse, idempotent=_repeatable(call), skip_hung=True)
+        return self._batcher.admit(body, parse, idempotent=_repeatable(call))
+
+    def note_unanswered(
+        self, call: JSON, error: UnavailableError, *, mode: str | None, refundable: bool, only_failures: bool
+    ) -> None:
+        """Refunds a call to /v1/admit if that is due. Raises OverBudgetError if a node had no room for the call.
 
         `mode` is the failure mode of a one-line limit.
         """
-        try:
-            body = encode(call)
-            idempotent = _repeatable(call)
-            send_alone = partial(self.transport.post, ADMIT, body, parse, idempotent=idempotent, skip_hung=True)
-            if self._batcher is None:
-                return await send_alone()
-            return await self._batcher.admit(body, parse, send_alone, idempotent=idempotent)
-        except UnavailableError as error:
-            # A caller must not get free requests by filling the node's memory with large ones.
-            fails_open = (mode or self._mode_without_counts(call)) == "allow"
-            is_full = _NO_MEMORY in str(error) or (fails_open and _may_have_waited_for_memory(call, error))
-            # An estimate stands for work that runs uncounted. With only_failures, it would make a success count.
-            keeps_charge = fails_open and not is_full and not only_failures
-            if refundable and error.maybe_applied and not keeps_charge:
-                self._refund_soon(call)
-            if is_full:
-                raise OverBudgetError(str(error)) from error
-            raise
+        # A caller must not get free requests by filling the node's memory with large ones.
+        fails_open = (mode or self._mode_without_counts(call)) == "allow"
+        is_full = _NO_MEMORY in str(error) or (fails_open and _may_have_waited_for_memory(call, error))
+        # An estimate stands for work that runs uncounted. With only_failures, it would make a success count.
+        keeps_charge = fails_open and not is_full and not only_failures
+        if refundable and error.maybe_applied and not keeps_charge:
+            self._refund_soon(call)
+        if is_full:
+            raise OverBudgetError(str(error)) from error
 
     def _refund_soon(self, call: JSON) -> None:
         """Refunds an unanswered call to /v1/admit in the background."""

@@ -2,6 +2,7 @@
 
 import time
 from contextlib import closing, suppress
+from dataclasses import replace
 from functools import partial
 
 from ._errors import UnavailableError
@@ -37,48 +38,68 @@ class Endpoint:
         # A failure causes a new lookup, so the second round finds a node that has moved.
         for _ in range(2):
             try:
-                addresses = await self._resolver.addresses(runtime.sleep, share)
+                addresses = self._resolver.literal or await self._resolver.addresses(runtime.sleep, share)
             except OSError as error:
                 reason = _describe(failures) or f"cannot look up the host: {error}"
                 raise UnavailableError(reason, maybe_applied) from error
-            untried = [address for address in addresses if address not in failures]
+            untried = [address for address in addresses if address not in failures] if failures else addresses
             for address in untried:
                 # An address that hangs must leave time for the next one.
                 part = share if address == untried[-1] else share.halfway()
                 attempt = Attempt(address, part, part if repeats else deadline)
+                began = time.monotonic()
                 try:
-                    return await self._send_to(runtime, url, body, attempt, repeats)
+                    try:
+                        return await runtime.send(url, body, attempt)
+                    except (IdleConnectionClosedError, NewConnectionClosedError) as error:
+                        return await self._reconnect(runtime, url, body, attempt, repeats, error, began)
                 except UnavailableError as error:
                     self._resolver.note_failure(address)
                     failures[address] = str(error)
                     maybe_applied |= error.maybe_applied
-                if share.left() <= 0 or (maybe_applied and not repeats):
+                if share.left <= 0 or (maybe_applied and not repeats):
                     raise UnavailableError(_describe(failures), maybe_applied)
         raise UnavailableError(_describe(failures), maybe_applied)
 
-    async def _send_to(
-        self, runtime: Runtime, url: str, body: bytes | None, attempt: Attempt, repeats: bool
+    async def _reconnect(
+        self,
+        runtime: Runtime,
+        url: str,
+        body: bytes | None,
+        attempt: Attempt,
+        repeats: bool,
+        error: UnavailableError,
+        began: float,
     ) -> Response:
+        """Makes the attempt again after the server has closed its connection. Raises `error` if that cannot help."""
+        if isinstance(error, NewConnectionClosedError):
+            return await self._send_from_thread(runtime, url, body, attempt, error, began)
+        if not repeats:
+            raise error
+        # The other idle connections are older, so the server is likely to have dropped them too.
+        attempt = replace(attempt, may_reuse=False)
         began = time.monotonic()
         try:
-            return await runtime.send(url, body, attempt)
-        except IdleConnectionClosedError:
-            if not repeats:
-                raise
-            # The other idle connections are older, so the server is likely to have dropped them too.
             try:
-                return await self._send_to(runtime, url, body, attempt._replace(may_reuse=False), repeats=False)
-            except UnavailableError as error:
-                raise UnavailableError(str(error), True) from error  # the first request may have arrived
-        except NewConnectionClosedError:
-            if time.monotonic() - began < attempt.connect_by.clock.step:
-                raise  # too soon for a stall to be the cause
-            # A node closes a connection whose first request takes 5 s to come. An event loop that is blocked in
-            # every turn would be too late on the next connection as well, so a thread sends the request.
-            job = Job(partial(self._send_blocking, url, body, attempt))
-            while job.is_running():
-                await runtime.sleep(job.poll_interval())
-            return job.result()
+                return await runtime.send(url, body, attempt)
+            except NewConnectionClosedError as closed:
+                return await self._send_from_thread(runtime, url, body, attempt, closed, began)
+        except UnavailableError as failure:
+            raise UnavailableError(str(failure), True) from failure  # the first request may have arrived
+
+    async def _send_from_thread(
+        self, runtime: Runtime, url: str, body: bytes | None, attempt: Attempt, error: UnavailableError, began: float
+    ) -> Response:
+        """A node closes a connection whose first request takes 5 s to come.
+
+        An event loop that is blocked in every turn would be too late on the next connection as well.
+        """
+        if time.monotonic() - began < attempt.connect_by.step:
+            raise error  # too soon for a stall to be the cause
+        job = Job(partial(self._send_blocking, url, body, attempt))
+        while job.is_running():
+            await runtime.sleep(job.poll_interval())
+        return job.result()
 
     def _send_blocking(self, url: str, body: bytes | None, attempt: Attempt) -> Response:
         with closing(BlockingPool(self.requests)) as pool:

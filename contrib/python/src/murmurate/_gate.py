@@ -15,7 +15,7 @@ from ._disabled import is_disabled
 from ._errors import RefusedError, UnavailableError
 from ._failures import Refund
 from ._fields import JSON
-from ._incoming import Describer, Headers, Incoming, describe_body
+from ._incoming import Describer, Incoming, describe_body
 from ._keys import address_text, key_text
 from ._limit import Limit
 from ._local import LocalCheck, Paid
@@ -30,7 +30,7 @@ from ._options import (
     limited_methods,
 )
 from ._private import is_private
-from ._verdict import Pass, Refusal, problem
+from ._verdict import NodeHeaders, Pass, Refusal, as_latin1, problem
 from ._warnings import Warnings
 
 R = TypeVar("R")
@@ -47,10 +47,9 @@ class _Answer:
     """A decision in the form of /v1/admit."""
 
     outcome: Grant | Decision | Refusal
-    headers: Headers
-    charged: str | None = None
-    untrusted_proxy: bool = False
-    loopback_untrusted: bool = False
+    headers: NodeHeaders
+    fields: JSON
+    """Empty if the outcome comes from a failure mode that does not count."""
     sent_at: float = 0
 
 
@@ -126,15 +125,18 @@ class Gate(Generic[R]):
         earlier = self._charged(calls, state)
         if earlier.record:
             call["charged"] = earlier.record
-        local = None
-        if self._mode_of_limit(calls) == "local":
-            local = LocalCheck(calls.transport.urls, call, incoming, ip, earlier.paid_locally)
 
         where = self.label(place)
         try:
-            answer = await self._decide(calls, incoming, ip, call, local, name, where)
+            answer = await self._ask(calls, incoming, ip, call)
         except (BrokenBodyError, OverBudgetError, RefusedError) as error:
             return _refusal_for(error, calls)
+        except UnavailableError as error:
+            local = self._local_check(calls, call, incoming, ip, earlier)
+            answer = self._decide_without_node(calls, incoming, ip, call, local, where, error)
+        else:
+            local = self._local_check(calls, call, incoming, ip, earlier)
+            self._learn_from(answer, calls, incoming, local, name, where)
         outcome = answer.outcome
         if "key" in options:
             denied = isinstance(outcome, Refusal) and outcome.is_denial
@@ -145,7 +147,7 @@ class Gate(Generic[R]):
             return outcome
 
         paid_locally = local.paid if local else earlier.paid_locally
-        charged = _Charged(answer.charged or earlier.record, paid_locally, (*earlier.gates, self))
+        charged = _Charged(answer.fields.get("charged") or earlier.record, paid_locally, (*earlier.gates, self))
         state[_CHARGED_KEY] = {**state.get(_CHARGED_KEY, {}), calls.transport.urls: charged}
         verdict = self._admit(calls, state, outcome, answer.headers, answer.sent_at)
         if self._only_failures:
@@ -180,60 +182,17 @@ class Gate(Generic[R]):
             call["receipt"] = True
         return call
 
-    async def _decide(
-        self,
-        calls: Calls,
-        incoming: Incoming,
-        ip: str,
-        call: JSON,
-        local: LocalCheck | None,
-        name: Name | None,
-        where: str,
-    ) -> _Answer:
-        """Has a node decide, or else the failure mode."""
-        try:
-            answer = await self._ask(calls, incoming, ip, call)
-        except UnavailableError as error:
-            incoming.is_loopback_untrusted = calls.is_loopback_untrusted
-            if local is None:
-                return self._fail(calls, call, error)
-            self._report_outage(calls, "local", error)
-            if not ip and not call.get("key"):
-                self.warnings.check_local_peer(where, incoming)
-            return _parse_decided(local.decide())
-
-        self._has_logged_outage = False
-        if _was_counted(answer.outcome):
-            calls.is_loopback_untrusted = answer.loopback_untrusted
-        incoming.is_loopback_untrusted = calls.is_loopback_untrusted
-        # A name can harm nobody while this process counts alone, in its memory or on a private node.
-        if name and name.warnings and not is_private(calls.transport.urls):
-            name.log_warnings()
-        if answer.untrusted_proxy:
-            self.warnings.untrusted_proxy(where, incoming)
-        if local:
-            _remember(local, answer.outcome)
-        return answer
-
     async def _ask(self, calls: Calls, incoming: Incoming, ip: str, call: JSON) -> _Answer:
         """Sends a call, and again with each withheld part of the request that the node needs."""
-        # A caller that chose the id may repeat the call.
-        refundable = "receipt" in call and call.get("id") is None
-        call = calls.identify(call)
+        identified = calls.identify(call)
         extra: dict[str, object] = {"ip": ip} if ip else {"peer": incoming.peer}
         supplied = []
-        allowance = Allowance()
+        allowance = None
         try:
             while True:
                 sent_at = time.monotonic()
-                described = {**call, "request": self._describer.describe(incoming) | extra}
-                answer = await calls.admit(
-                    described,
-                    _parse_answer,
-                    mode=self._mode_of_limit(calls),
-                    refundable=refundable,
-                    only_failures=bool(self._only_failures),
-                )
+                described = {**identified, "request": self._describer.describe(incoming) | extra}
+                answer = await calls.admit(described, _parse_answer)
                 if isinstance(answer, _Answer):
                     answer.sent_at = sent_at
                     return answer
@@ -243,9 +202,65 @@ class Gate(Generic[R]):
                 supplied.append(answer)
                 self._describer.learn(answer)
                 if "body" in answer:
+                    allowance = allowance or Allowance()
                     extra |= await describe_body(incoming, answer, allowance, calls.runtime.sleep)
+        except UnavailableError as error:
+            calls.note_unanswered(
+                described,
+                error,
+                mode=self._mode_of_limit(calls),
+                refundable="receipt" in call and call.get("id") is None,  # a caller that chose the id may repeat it
+                only_failures=bool(self._only_failures),
+            )
+            raise
         finally:
-            allowance.close()
+            if allowance:
+                allowance.close()
+
+    def _learn_from(
+        self, answer: _Answer, calls: Calls, incoming: Incoming, local: LocalCheck | None, name: Name | None, where: str
+    ) -> None:
+        """Takes note of what a node's answer reveals."""
+        self._has_logged_outage = False
+        if _was_counted(answer.outcome):
+            calls.is_loopback_untrusted = answer.fields.get("loopback_untrusted", False)
+        incoming.is_loopback_untrusted = calls.is_loopback_untrusted
+        # A name can harm nobody while this process counts alone, in its memory or on a private node.
+        if name and name.warnings and not is_private(calls.transport.urls):
+            name.log_warnings()
+        if answer.fields.get("untrusted_proxy"):
+            self.warnings.untrusted_proxy(where, incoming)
+        if local:
+            _remember(local, answer.outcome)
+
+    def _decide_without_node(
+        self,
+        calls: Calls,
+        incoming: Incoming,
+        ip: str,
+        call: JSON,
+        local: LocalCheck | None,
+        where: str,
+        error: UnavailableError,
+    ) -> _Answer:
+        incoming.is_loopback_untrusted = calls.is_loopback_untrusted
+        try:
+            if local is None:
+                return self._fail(calls, call, error)
+            self._report_outage(calls, "local", error)
+            if not ip and not call.get("key"):
+                self.warnings.check_local_peer(where, incoming)
+            return _parse_decided(local.decide())
+        except RefusedError as refusal:
+            return _Answer(_refusal_for(refusal, calls), [], {})
+
+    def _local_check(
+        self, calls: Calls, call: JSON, incoming: Incoming, ip: str, earlier: _Charged
+    ) -> LocalCheck | None:
+        """Returns None unless this process counts the request while no node answers."""
+        if self._mode_of_limit(calls) != "local":
+            return None
+        return LocalCheck(calls.transport.urls, call, incoming, ip, earlier.paid_locally)
 
     def _mode_of_limit(self, calls: Calls) -> str | None:
         """Returns the failure mode of this gate's limit, or None if the policies apply."""
@@ -261,8 +276,8 @@ class Gate(Generic[R]):
             self._report_outage(calls, self._failure_mode, error)
             decision = Decision(allowed=self._failure_mode == "allow", source="fail_open", error=error)
         if decision.allowed:
-            return _Answer(decision, [])
-        return _Answer(problem(503, "the rate limiter could not decide; try again in 1 second"), [])
+            return _Answer(decision, [], {})
+        return _Answer(problem(503, "the rate limiter could not decide; try again in 1 second"), [], {})
 
     def _report_outage(self, calls: Calls, mode: str, error: UnavailableError) -> None:
         if calls.on_error:
@@ -278,7 +293,9 @@ class Gate(Generic[R]):
         # A batch route may copy its request for each item, and dispatch that again. Each item must pay.
         return _NOT_CHARGED if self in charged.gates else charged
 
-    def _admit(self, calls: Calls, state: State, decision: Decision | Grant, headers: Headers, sent_at: float) -> Pass:
+    def _admit(
+        self, calls: Calls, state: State, decision: Decision | Grant, headers: NodeHeaders, sent_at: float
+    ) -> Pass:
         outer = state.get(KEY)
         if outer and decision.source == "none":  # show the handler the limits that did apply
             decision = replace(outer.decision, delay=0, receipt=None, lease=None, expires_in=0)
@@ -337,11 +354,7 @@ def _parse_answer(body: JSON) -> _Answer | dict[str, Any]:
 
 
 def _parse_decided(body: JSON) -> _Answer:
-    headers = [(name, text if text.isascii() else text.encode().decode("latin-1")) for name, text in body["headers"]]
-    outcome: Grant | Refusal
     if body["allowed"]:
-        outcome = Grant(body)
-    else:
-        outcome = Refusal(body["status"], headers, body.get("body", "").encode(), body.get("decision"))
-    untrusted_proxy = body.get("untrusted_proxy", False)
-    return _Answer(outcome, headers, body.get("charged"), untrusted_proxy, body.get("loopback_untrusted", False))
+        return _Answer(Grant(body), body["headers"], body)
+    refusal = Refusal(body["status"], as_latin1(body["headers"]), body.get("body", "").encode(), body.get("decision"))
+    return _Answer(refusal, [], body)

@@ -122,7 +122,7 @@ class Health:
 
     def _probe(self, runtime: ThreadRuntime) -> None:
         sent_at = time.monotonic()
-        deadline = Deadline.after(self._timeout)
+        deadline = Deadline(self._timeout)
         try:
             # Without repeats, a slow address has the whole timeout to answer. The next probe tries another.
             status, _ = run(self.endpoint.send(runtime, "/readyz", None, deadline, deadline, repeats=False))
@@ -131,7 +131,8 @@ class Health:
                 is_outdated = self._answered_at > sent_at or self._closed.is_set()
                 if not is_outdated:
                     # By the clock, because an unreachable host or name server also takes long to fail.
-                    self._probe_waited |= deadline.clock.waited >= min(self._timeout / 2, _PROBE_INTERVAL)
+                    waited = self._timeout - deadline.left
+                    self._probe_waited |= waited >= min(self._timeout / 2, _PROBE_INTERVAL)
                     self.note_silence(str(error))
             return
         with self._lock:

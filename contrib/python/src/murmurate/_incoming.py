@@ -99,7 +99,7 @@ class Describer:
         query = incoming.query()
         return {
             "method": incoming.method,
-            "host": next((value for name, value in headers if name == "host"), None),
+            "host": dict(reversed(headers)).get("host"),
             **incoming.paths(),
             "query": escape_hash(query) if self._needs_query or not query else None,
             "headers": self._lines(incoming, headers),

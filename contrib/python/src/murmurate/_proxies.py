@@ -44,8 +44,8 @@ def uvicorn_assumes_loopback() -> bool:
 
 def entries_of(headers: _Lines, header: str) -> list[str]:
     """Returns the entries in all the lines of a header."""
-    entries = (entry.strip() for name, value in headers if name == header for entry in value.split(","))
-    return [entry for entry in entries if entry]
+    stripped = [entry.strip() for name, value in headers if name == header for entry in value.split(",")]
+    return list(filter(None, stripped))
 
 
 def behind_loopback(peer: str | None, headers: _Lines) -> str | None:

@@ -13,6 +13,8 @@ _CAUSES = ("owner_unreachable", "not_stored")
 
 
 def has_refusal(result: JSON) -> bool:
+    if result.get("allowed"):
+        return False
     return any(map(_is_refusal, _answers_of(result)))
 
 

@@ -16,6 +16,7 @@ from ._fields import JSON
 from ._health import Health
 from ._http.deadline import Deadline
 from ._http.request import Requests, split_url
+from ._http.response import Response
 from ._refusals import Refusals, has_refusal
 from ._runtime import Runtime
 from ._strictness import Strictness
@@ -69,13 +70,11 @@ class Transport:
         if len(body) > _MAX_CALL_BYTES:
             # A node closes the connection while such a call is being sent, which would look like an outage.
             raise RefusedError(f"the body must be at most {_MAX_CALL_BYTES} bytes", 413, None)
-        if skip_hung:
-            return self._check(path, body, parse, idempotent=idempotent)
-        return self._send(path, body, parse, Deadline.after(self._timeout), [], idempotent=idempotent, skip_hung=False)
+        return self._send(path, body, parse, Deadline(self._timeout), [], idempotent=idempotent, skip_hung=skip_hung)
 
     async def get(self, target: str, parse: Callable[[JSON], T], *, min_timeout: float) -> T:
         """Reads a path with a query. `min_timeout` replaces the client's timeout if that is shorter."""
-        deadline = Deadline.after(max(self._timeout, min_timeout))
+        deadline = Deadline(max(self._timeout, min_timeout))
         return await self._send(target, None, parse, deadline, [], idempotent=True, skip_hung=False)
 
     async def close(self) -> None:
@@ -83,36 +82,21 @@ class Transport:
         await self._runtime.close()
         _end_probes(self._nodes)
 
-    async def _check(self, path: str, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool) -> T:
-        """Sends checks, and asks other nodes for those that one refuses."""
-        deadline = Deadline.after(self._timeout)
-        tried: list[Health] = []
-        parsed, result = await self._send(
-            path, body, lambda answer: (parse(answer), answer), deadline, tried, idempotent=idempotent, skip_hung=True
-        )
-        self._strictness.learn_from(result)
-        if not has_refusal(result):
-            return parsed
-
-        refusals = Refusals(body, result)
-
-        def replace(answer: JSON) -> None:
-            refusals.replace(answer)
-            self._strictness.learn_from(answer)
-
+    async def _ask_others(self, path: str, refusals: Refusals, deadline: Deadline, tried: list[Health]) -> JSON:
+        """Asks other nodes for the checks that one has refused, and returns the joined answer."""
         for _ in range(_MAX_OTHER_NODES):
             again = refusals.request()
             # A node that took long was waiting for the owner, as the next one would.
-            if again is None or deadline.left() < self._timeout / 2:
+            if again is None or deadline.left < self._timeout / 2:
                 break
             try:
-                await self._send(path, again, replace, deadline, tried, idempotent=False, skip_hung=True)
+                await self._send(path, again, refusals.replace, deadline, tried, idempotent=False, skip_hung=True)
             except (UnavailableError, RefusedError) as error:
                 # The refusal stands. The failure mode could otherwise admit the call.
                 if isinstance(error, UnavailableError) and error.maybe_applied:
                     refusals.note_doubt()
                 break
-        return parse(refusals.result())
+        return refusals.result()
 
     async def _send(
         self,
@@ -126,7 +110,7 @@ class Transport:
         skip_hung: bool,
     ) -> T:
         """Leaves out the nodes in `tried`, and adds those that it tries."""
-        path = target.partition("?")[0]
+        is_first_request = not tried
         nodes = []
         failures = []
         for node in self._in_order():
@@ -136,7 +120,7 @@ class Transport:
                 nodes.append(node)
         maybe_applied = False
         for node in nodes:
-            if deadline.left() <= 0 or (maybe_applied and not idempotent):
+            if deadline.left <= 0 or (maybe_applied and not idempotent):
                 break
             # A node that hangs must leave time for the next one.
             share = deadline if node is nodes[-1] else deadline.halfway()
@@ -145,16 +129,20 @@ class Transport:
             try:
                 response = await node.endpoint.send(self._runtime, target, body, share, deadline, repeats=idempotent)
                 node.note_response()
-                result = _interpret(node.url, path, *response, parse)
+                result, answer = _interpret(node.url, target, response, parse)
             except UnavailableError as error:
                 if response is None:
                     node.note_silence()
                 node.note_failure()
                 failures.append(f"{node.url}: {error}")
                 maybe_applied |= error.maybe_applied
-            else:
-                node.note_success()
-                return result
+                continue
+            node.note_success()
+            if skip_hung:  # a check
+                self._strictness.learn_from(answer)
+                if is_first_request and body and has_refusal(answer):
+                    return parse(await self._ask_others(target, Refusals(body, answer), deadline, tried))
+            return result
         raise UnavailableError(f"no answer from Murmurate: {'; '.join(failures) or 'timed out'}", maybe_applied)
 
     def _in_order(self) -> list[Health]:
@@ -183,16 +171,17 @@ def parse_problem(body: JSON) -> RefusedError:
     return RefusedError(body["detail"], body["status"], body.get("field"))
 
 
-def _interpret(url: str, path: str, status: int, answer: bytes, parse: Callable[[JSON], T]) -> T:
-    """Goes by the body, not the status, because a policy can deny with any status."""
-    if path == ADMIT_BATCH and 300 <= status < 500:
+def _interpret(url: str, target: str, response: Response, parse: Callable[[JSON], T]) -> tuple[T, JSON]:
+    """Returns the parsed answer and its JSON. Goes by the body, because a policy can deny with any status."""
+    status, answer = response
+    if target == ADMIT_BATCH and 300 <= status < 500:
         # Not an outage: a proxy may pass on only the routes that it knows.
         raise RefusedError("the batch was refused", status, None)
-    wrong_address = _explain_path(url, path) if status == 404 else None
+    wrong_address = _explain_path(url, target) if status == 404 else None
     try:
         body = _DECODER.decode(answer.decode())
         if "title" not in body:
-            return parse(body)
+            return parse(body), body
         problem = parse_problem(body)
     except (ValueError, LookupError, TypeError) as error:
         # A proxy's size limit is not an outage, or a caller could reach the failure mode with a large request.
@@ -206,9 +195,9 @@ def _interpret(url: str, path: str, status: int, answer: bytes, parse: Callable[
         raise UnavailableError(wrong_address or f"unexpected response with status {status}", True) from error
     # A node also answers 404 for an unknown policy, and then names the field.
     lacks_path = status == 404 and problem.field is None
-    if lacks_path and path == ADMIT:
+    if lacks_path and target == ADMIT:
         # The next address or the failure mode decides. A refusal would make the middleware answer with 500.
-        raise UnavailableError(wrong_address or f"has no {path}", False)
+        raise UnavailableError(wrong_address or f"has no {ADMIT}", False)
     if lacks_path and wrong_address:
         raise RefusedError(wrong_address, status, None)
     if status < 500:
@@ -216,11 +205,12 @@ def _interpret(url: str, path: str, status: int, answer: bytes, parse: Callable[
     raise UnavailableError(str(problem), not str(problem).endswith(_NOT_CHARGED))
 
 
-def _explain_path(url: str, path: str) -> str | None:
-    """Says why `path` may have got a 404, if the path in the server's own `url` is a likely cause."""
+def _explain_path(url: str, target: str) -> str | None:
+    """Says why `target` may have got a 404, if the path in the server's own `url` is a likely cause."""
     prefix = urlsplit(url).path
     if not prefix:
         return None
+    path = target.partition("?")[0]
     missing = f"{url}{path} does not exist"
     at = f"{prefix}/".rfind("/v1/")
     if at >= 0:

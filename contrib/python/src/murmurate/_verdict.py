@@ -12,6 +12,9 @@ from ._fields import JSON
 from ._incoming import Headers
 from ._tighter import LIMIT_HEADERS, tighter_headers
 
+# The names and values of headers, as the JSON of a node has them. Each kind of server needs another encoding.
+NodeHeaders = Sequence[Sequence[str]]
+
 # The headers whose values from several layers of an application add up.
 _LISTS = {"vary", "set-cookie", "access-control-expose-headers", "ratelimit", "ratelimit-policy"}
 _REDUCED_CAPACITY = {
@@ -62,7 +65,7 @@ class Pass:
     """A request that may reach the handler after its delay. The middleware must end the admission."""
 
     admission: Admission
-    headers: Headers
+    node_headers: NodeHeaders
     refund: Refund | None = None
     """Set with only_failures, until the request is known to have failed or succeeded."""
 
@@ -76,16 +79,22 @@ class Pass:
 def with_limits(headers: Headers, status: int, passes: Sequence[Pass]) -> Headers:
     """Returns a response's headers with those of the limits that its request has passed, in that order."""
     for verdict in reversed(passes):
+        own = as_latin1(verdict.node_headers)
         names = [name.lower() for name, _ in headers]
         if LIMIT_HEADERS.isdisjoint(names):
-            headers = [*headers, *_beside(verdict.headers, names)]
+            headers = [*headers, *_beside(own, names)]
             continue
         # A limit further in has added its headers, or the response comes from another service.
         is_denied = status == HTTPStatus.TOO_MANY_REQUESTS
-        merged = tighter_headers(_limit_values(verdict.headers), _limit_values(headers), is_denied=is_denied)
-        others = [line for line in [*headers, *_beside(verdict.headers, names)] if line[0].lower() not in merged]
+        merged = tighter_headers(_limit_values(own), _limit_values(headers), is_denied=is_denied)
+        others = [line for line in [*headers, *_beside(own, names)] if line[0].lower() not in merged]
         headers = others + [(name, value) for name, value in merged.items() if value]
     return headers
+
+
+def as_latin1(headers: NodeHeaders) -> Headers:
+    """Returns headers with one character for each byte, as WSGI wants them."""
+    return [(name, text if text.isascii() else text.encode().decode("latin-1")) for name, text in headers]
 
 
 def _limit_values(headers: Headers) -> dict[str, str]:

@@ -87,19 +87,21 @@ class Warnings:
     def _check_local_proxy(self, where: str, incoming: Incoming) -> None:
         """A proxy that does not write the header, such as nginx with a bare proxy_pass, passes on that of a visitor."""
         seen = self._forwarded_from_host
-        if self._has_untrusted_proxy or seen == {True, False}:
+        if self._has_untrusted_proxy or len(seen) == 2:
+            return
+        entries = entries_of(incoming.uncommon_headers(), FORWARDED_FOR)
+        if bool(entries) in seen:
             return
         is_local = incoming.assumes_proxy()
         if not is_local and not uvicorn_assumes_loopback():
             return
-        entries = entries_of(incoming.uncommon_headers(), FORWARDED_FOR)
         if not is_local:
             # uvicorn has replaced the peer if it has believed the header.
             is_local = parse_address(incoming.peer or "") in map(parse_address, entries)
             is_local = is_local or (not entries and is_loopback(incoming.peer))
         if is_local:
             seen.add(bool(entries))
-        if seen == {True, False}:
+        if len(seen) == 2:
             self._warn(
                 where,
                 "requests from this host come both with and without X-Forwarded-For; if your proxy does not write it, "

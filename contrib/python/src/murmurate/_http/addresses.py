@@ -30,12 +30,11 @@ class Resolver:
         self._failed_at: dict[str, float] = {}
         with suppress(ValueError):
             self._found = [str(ipaddress.ip_address(host))]
-        self._is_literal = bool(self._found)
+        self.literal = self._found.copy()
+        """The host itself if it is an IP address, which needs no call of `addresses`."""
 
     async def addresses(self, sleep: Sleep, deadline: Deadline) -> list[str]:
         """Returns at least one address, or raises OSError."""
-        if self._is_literal:
-            return self._found
         age = time.monotonic() - self._looked_up_at
         if not self._found or age >= _CACHE_SECONDS:
             await self._wait_for(self._shared_lookup(), sleep, deadline)
@@ -55,7 +54,7 @@ class Resolver:
     async def _wait_for(self, lookup: Job[None], sleep: Sleep, deadline: Deadline) -> None:
         with Wait(deadline, MAX_SHARED_STALLS) as wait:
             while lookup.is_running():
-                is_slow = lookup.age() >= _REFRESH_STEPS * deadline.clock.step
+                is_slow = lookup.age() >= _REFRESH_STEPS * deadline.step
                 if is_slow and self._found:
                     return
                 await sleep(min(wait.next_step(), lookup.poll_interval()))

@@ -27,19 +27,17 @@ class AsyncPool:
     async def send(self, url: str, body: bytes | None, attempt: Attempt) -> Response:
         """Is `Runtime.send`."""
         origin, request = self._requests.encode(url, body)
-        loop = asyncio.get_running_loop()
-        key = (os.getpid(), loop, origin, attempt.address)
+        key = (os.getpid(), asyncio.get_running_loop(), origin, attempt.address)
         group = self._groups.get(key) or await self._add_group(key)
         try:
             if not group.take_place():
                 await group.wait_for_place(attempt.connect_by)
-            reused = group.pop_idle(loop.time()) if attempt.may_reuse else None
+            reused = group.pop_idle() if attempt.may_reuse else None
             connection = reused or await group.connect(attempt.connect_by)
         except OSError as error:
             raise connect_failure(error) from error
         try:
-            with Wait(attempt.answer_by) as wait:
-                response = await connection.exchange(request, wait)
+            response = await connection.exchange(request, attempt.answer_by)
         except OSError as error:
             raise exchange_failure(error, reused=reused is not None) from error
         except BaseException:
@@ -63,7 +61,7 @@ class AsyncPool:
         pid, loop, origin, address = key
         for other, group in self._groups.copy().items():
             # A name can get new addresses without end.
-            is_abandoned = other[:3] == (pid, loop, origin) and group.is_unused(loop.time())
+            is_abandoned = other[:3] == (pid, loop, origin) and group.is_unused()
             if is_abandoned or other[1].is_closed():
                 self._groups.pop(other, None)
         group = _Group(origin, address, self._requests)
@@ -89,8 +87,8 @@ class _Group:
         self.answers = 0
         self.lifetime = self._close_at_end()
 
-    def is_unused(self, now: float) -> bool:
-        return self._free == MAX_CONNECTIONS and not any(connection.is_usable(now) for connection in self._idle)
+    def is_unused(self) -> bool:
+        return self._free == MAX_CONNECTIONS and not any(connection.is_usable() for connection in self._idle)
 
     def take_place(self) -> bool:
         """Takes a place if that needs no wait."""
@@ -136,10 +134,10 @@ class _Group:
             self._idle.append(connection)
         self._give_up_place()
 
-    def pop_idle(self, now: float) -> Connection | None:
+    def pop_idle(self) -> Connection | None:
         while self._idle:
             connection = self._idle.pop()
-            if connection.is_usable(now):
+            if connection.is_usable():
                 return connection
             connection.close()
         return None

@@ -1,13 +1,14 @@
 """One attempt to send a request, and the failures after which a new connection may help."""
 
-from typing import NamedTuple
+from dataclasses import dataclass
 
 from .._errors import UnavailableError
 from .deadline import Deadline
 from .response import Response
 
 
-class Attempt(NamedTuple):
+@dataclass(slots=True)
+class Attempt:
     address: str
     """An IP address of the URL's host."""
     connect_by: Deadline

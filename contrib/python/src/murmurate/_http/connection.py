@@ -5,15 +5,16 @@ import math
 import select
 from collections.abc import Callable
 from functools import partial
+from time import monotonic
 from typing import cast
 
 from . import IDLE_SECONDS, READ_BYTES
-from .deadline import Wait
+from .deadline import Deadline, Wait
 from .response import Response, ResponseError, ResponseReader
 
 
 class Connection(asyncio.BufferedProtocol):
-    """It closes itself after any failure, and when it has been idle for too long. Times are by the loop's clock.
+    """It closes itself after any failure, and when it has been idle for too long.
 
     It has its own buffer because asyncio would otherwise allocate 256 KiB for each read.
     """
@@ -23,6 +24,8 @@ class Connection(asyncio.BufferedProtocol):
         self._buffer = memoryview(bytearray(READ_BYTES))
         self._reader = ResponseReader()
         self._answer: asyncio.Future[Response] | None = None
+        # Nearly every answer arrives within the first step, so a Wait is made only when that step ends.
+        self._wait: Wait | None = None
         self._unsent = 0
         self._closed = False
         # When a step of the wait ends, or the idle connection expires. The timer never fires later than that.
@@ -30,15 +33,17 @@ class Connection(asyncio.BufferedProtocol):
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = math.inf
 
-    def exchange(self, request: bytes, wait: Wait) -> asyncio.Future[Response]:
+    def exchange(self, request: bytes, answer_by: Deadline) -> asyncio.Future[Response]:
         """Sends a request. The future fails with OSError. Whoever cancels it must close the connection."""
         if self._closed:
             raise ConnectionError("the server closed the connection")
         answer: asyncio.Future[Response] = self._loop.create_future()
         self._answer = answer
-        self._wait = wait
+        self._answer_by = answer_by
+        self._wait = None
+        self._sent_at = monotonic()
         self._transport.write(request)
-        self._begin_step()
+        self._set_deadline(self._sent_at + min(answer_by.left, answer_by.step))
         return answer
 
     async def require_open(self) -> None:
@@ -49,9 +54,9 @@ class Connection(asyncio.BufferedProtocol):
         if self._has_ended():
             raise ConnectionError
 
-    def is_usable(self, now: float) -> bool:
+    def is_usable(self) -> bool:
         """Whether an idle connection can carry a request."""
-        if self._has_ended() or now >= self._deadline:
+        if self._has_ended() or monotonic() >= self._deadline:
             return False
         # A loop that was blocked or not running has yet to notice that the server has closed the connection.
         return not self._is_readable()
@@ -64,6 +69,7 @@ class Connection(asyncio.BufferedProtocol):
         if self._timer:
             self._timer.cancel()
         if self._answer and not self._answer.done():
+            self._current_wait().end_step()
             self._answer.set_exception(error or ConnectionError("the connection was closed"))
         self._answer = None
 
@@ -85,14 +91,20 @@ class Connection(asyncio.BufferedProtocol):
             self.close(error)
             return
         if response is None:
-            self._wait.note_progress()
+            self._current_wait().note_progress()
             return
 
+        now = monotonic()
+        elapsed = now - self._sent_at
+        if self._wait is None and elapsed <= self._answer_by.step:
+            self._answer_by.spend(elapsed)
+        else:
+            self._current_wait().end_step()
         self._answer = None
         answer.set_result(response)
         # A proxy may refuse a large call before all of it has been sent.
         if self._reader.reusable and not self._transport.get_write_buffer_size():
-            self._set_deadline(self._loop.time() + IDLE_SECONDS)
+            self._set_deadline(now + IDLE_SECONDS)
         else:
             self.close()
 
@@ -105,17 +117,23 @@ class Connection(asyncio.BufferedProtocol):
     def _has_ended(self) -> bool:
         return self._closed or self._transport.is_closing()
 
+    def _current_wait(self) -> Wait:
+        if self._wait is None:
+            self._wait = Wait.since(self._sent_at, self._answer_by)
+        return self._wait
+
     def _begin_step(self) -> None:
+        wait = self._current_wait()
         unsent = self._transport.get_write_buffer_size()
         if unsent < self._unsent:  # a large request takes many turns of the loop
-            self._wait.note_progress()
+            wait.note_progress()
         self._unsent = unsent
         try:
-            seconds = self._wait.next_step()
+            seconds = wait.next_step()
         except TimeoutError as error:
             self.close(error)
         else:
-            self._set_deadline(self._loop.time() + seconds)
+            self._set_deadline(monotonic() + seconds)
 
     def _set_deadline(self, deadline: float) -> None:
         """Keeps an earlier timer, since that is much cheaper than a new one for each request."""
@@ -123,7 +141,7 @@ class Connection(asyncio.BufferedProtocol):
         if deadline < self._timer_at:
             if self._timer:
                 self._timer.cancel()
-            self._timer = self._loop.call_at(deadline, self._check_deadline)
+            self._timer = self._loop.call_later(deadline - monotonic(), self._check_deadline)
             self._timer_at = deadline
 
     def _check_deadline(self) -> None:

@@ -5,7 +5,7 @@ or a CPU. A stall does not count toward the timeout, and neither does the time b
 """
 
 import time
-from typing import NamedTuple, Self
+from typing import Self
 
 # A step that stalls is not counted at all, so steps are short. The rest of a wait then still counts.
 _STEPS_PER_TIMEOUT = 40
@@ -19,28 +19,23 @@ MAX_STALLS = 8
 MAX_SHARED_STALLS = 3 * MAX_STALLS
 
 
-class Clock:
-    """The time that one call has waited."""
+class Deadline:
+    """The time for which a call may still wait. A deadline for a part of the call also counts toward the whole."""
 
-    def __init__(self, timeout: float) -> None:
-        self.step = timeout / _STEPS_PER_TIMEOUT
-        self.tolerance = max(self.step / 5, _TIMER_ERROR)
-        self.waited = 0.0
+    __slots__ = ("_whole", "left", "step")
 
-
-class Deadline(NamedTuple):
-    clock: Clock
-    at: float
-
-    @classmethod
-    def after(cls, timeout: float) -> Self:
-        return cls(Clock(timeout), timeout)
-
-    def left(self) -> float:
-        return self.at - self.clock.waited
+    def __init__(self, seconds: float, whole: "Deadline | None" = None) -> None:
+        self.left = seconds
+        self.step: float = whole.step if whole else seconds / _STEPS_PER_TIMEOUT
+        self._whole = whole
 
     def halfway(self) -> "Deadline":
-        return Deadline(self.clock, self.at - self.left() / 2)
+        return Deadline(self.left / 2, self)
+
+    def spend(self, seconds: float) -> None:
+        self.left -= seconds
+        if self._whole:
+            self._whole.spend(seconds)
 
 
 class Wait:
@@ -52,32 +47,41 @@ class Wait:
         self._stalls = 0
         self._step = 0.0
         self._step_began = 0.0
-        self._overdue_at = time.monotonic() + deadline.left()
+        self._overdue_at = time.monotonic() + deadline.left
+
+    @classmethod
+    def since(cls, began: float, deadline: Deadline) -> Self:
+        """Returns a wait whose first step has begun already."""
+        wait = cls(deadline)
+        wait._step = min(deadline.left, deadline.step)
+        wait._step_began = began
+        wait._overdue_at = began + deadline.left
+        return wait
 
     def next_step(self) -> float:
         """Returns the seconds to wait before the next call. Raises TimeoutError."""
         # A step that began earlier may have looked for the event too soon, and stalled afterwards.
         was_overdue = self._step_began >= self._overdue_at
-        self._end_step()
-        clock, at = self._deadline
+        self.end_step()
+        deadline = self._deadline
         if was_overdue and self._stalls >= self._max_stalls:
-            clock.waited = max(clock.waited, at)
-        if clock.waited >= at:
+            deadline.spend(max(deadline.left, 0))
+        if deadline.left <= 0:
             raise TimeoutError("timed out")
-        self._step = min(at - clock.waited, clock.step)
+        self._step = min(deadline.left, deadline.step)
         return self._step
 
     def note_progress(self) -> None:
         """Records a sign that the node is not hung."""
         self._stalls = 0
 
-    def _end_step(self) -> None:
+    def end_step(self) -> None:
         now = time.monotonic()
         if self._step:
-            clock = self._deadline.clock
             elapsed = now - self._step_began
-            if elapsed <= self._step + clock.tolerance:
-                clock.waited += elapsed
+            tolerance = max(self._deadline.step / 5, _TIMER_ERROR)
+            if elapsed <= self._step + tolerance:
+                self._deadline.spend(elapsed)
             else:
                 self._stalls += 1
         self._step = 0.0
@@ -87,4 +91,4 @@ class Wait:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._end_step()
+        self.end_step()

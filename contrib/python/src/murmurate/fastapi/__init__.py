@@ -7,7 +7,7 @@ from typing import Any, Never, NoReturn, Unpack, cast
 from fastapi import HTTPException, WebSocketException, status
 from fastapi.requests import HTTPConnection
 
-from .._asgi import Scope, describe, encode_headers, judge
+from .._asgi import ASGIRequest, Scope, encode_headers, judge
 from .._async_client import AsyncClient
 from .._body.buffer import Allowance, UnreadableBodyError
 from .._gate import route_gate
@@ -46,7 +46,7 @@ def limit(
         scope = connection.scope
         scope[VALUES_KEY] = injected
         place = place_of(scope, dependency)
-        verdict = await gate.enter(connection, scope, describe(scope, None, _no_body), place)
+        verdict = await gate.enter(connection, scope, ASGIRequest(scope, None, _no_body), place)
         verdicts = scope.get(VERDICTS_KEY) or Verdicts()  # the first limit may be created during a request
         if isinstance(verdict, Refusal):
             await _refuse(scope, verdicts, verdict)

@@ -71,11 +71,12 @@ def _applying_verdicts(handle: _Handle) -> _Handle:
 
 
 def _with_headers(start: Message, verdicts: Verdicts) -> Message:
-    headers = list(start.get("headers") or ())
     if verdicts.refusal:
+        headers = list(start.get("headers") or ())
         denial = encode_headers(verdicts.refusal.headers_beside(_names(headers)))
         headers += [line for line in denial if line not in headers]  # the handler may have copied the exception's
-    return start_with_limits({**start, "headers": headers}, verdicts.passes)
+        start = {**start, "headers": headers}
+    return start_with_limits(start, verdicts.passes)
 
 
 def _names(headers: list[tuple[bytes, bytes]]) -> list[str]:
