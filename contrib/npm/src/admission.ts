@@ -9,6 +9,7 @@ import type { LocalCharge } from './local/types.js';
 import { throttledLog } from './log.js';
 import { Reports } from './reports.js';
 import { settlesWithin } from './timeout.js';
+import { isObject } from './transport.js';
 import type { Decision, ModelCall, Report } from './types.js';
 import type { Verdict } from './verdict.js';
 
@@ -36,13 +37,18 @@ export interface Admission {
   waitUntil<T>(work: Promise<T>): Promise<T>;
 }
 
-const admissions = new WeakMap<object, OpenAdmission>();
+/** The property of a request that has its latest admission. In a WeakMap, each would outlive its request by a garbage collection. */
+const ADMISSION = Symbol('murmurate.admission');
 const notAborted = (): boolean => false;
 const logPredicate = throttledLog();
 
+function storedIn(request: object): OpenAdmission | undefined {
+  return Reflect.get(request, ADMISSION) as OpenAdmission | undefined;
+}
+
 /** Returns the admission of an Express, Fastify or fetch request. It throws if no middleware has seen the request. */
 export function admissionOf(request: object): Admission {
-  const admission = admissions.get(request);
+  const admission = isObject(request) ? storedIn(request) : undefined;
   if (!admission) throw new MurmurateError('this request has no admission: add the middleware before its handler');
   return admission;
 }
@@ -55,9 +61,6 @@ interface Terms {
   settles: boolean;
   onlyFailures: boolean | ((response: never) => unknown);
 }
-
-/** What an admission keeps of its verdict. */
-type Granted = Pick<Verdict, 'allowed' | 'charged' | 'decision' | 'lease' | 'localCharges' | 'receipt'>;
 
 /** @internal What the handler has answered. */
 export interface Outcome {
@@ -72,7 +75,7 @@ export class OpenAdmission implements Admission {
   /** Set by the adapter. It returns undefined unless the handler has answered a caller that was still there. */
   outcome: (() => Outcome | undefined) | undefined;
   readonly #client: Client;
-  readonly #granted: Granted;
+  readonly #verdict: Verdict;
   /** Whether the handler may report costs, for this middleware or an earlier one. */
   readonly #settles: boolean;
   /** What the end of the request does to this middleware's own charge. */
@@ -95,14 +98,15 @@ export class OpenAdmission implements Admission {
 
   /** Lets `raw` find the admission of the framework's `request`. Middleware in between, such as Hono's bodyLimit, may have replaced it. */
   static carryOver(request: object, raw: object): void {
-    const admission = admissions.get(request);
-    if (admission && !admissions.has(raw)) admissions.set(raw, admission);
+    if (request === raw) return;
+    const admission = storedIn(request);
+    if (admission && !storedIn(raw)) Reflect.set(raw, ADMISSION, admission);
   }
 
   /** Returns what earlier middleware has charged for a request in the cluster of `client`. */
   static charged(raw: object, client: Client): string | undefined {
-    for (let admission = admissions.get(raw); admission; admission = admission.#outer) {
-      const { charged } = admission.#granted;
+    for (let admission = storedIn(raw); admission; admission = admission.#outer) {
+      const { charged } = admission.#verdict;
       if (charged && admission.#client.cluster === client.cluster) return charged;
     }
     return undefined;
@@ -111,8 +115,8 @@ export class OpenAdmission implements Admission {
   /** Returns what earlier middleware has charged to the local counters. */
   static localCharges(raw: object): LocalCharge[] {
     const charges: LocalCharge[] = [];
-    for (let admission = admissions.get(raw); admission; admission = admission.#outer) {
-      const { allowed, localCharges = [] } = admission.#granted;
+    for (let admission = storedIn(raw); admission; admission = admission.#outer) {
+      const { allowed, localCharges = [] } = admission.#verdict;
       if (allowed) charges.push(...localCharges);
     }
     return charges;
@@ -120,13 +124,12 @@ export class OpenAdmission implements Admission {
 
   /** `request` is the framework's request, and `raw` the server's. They may be the same. */
   constructor(request: object, raw: object, { client, verdict, sentAt, settles, onlyFailures }: Terms) {
-    this.#outer = admissions.get(raw);
-    admissions.set(raw, this);
-    if (request !== raw) admissions.set(request, this);
+    this.#outer = storedIn(raw);
+    Reflect.set(raw, ADMISSION, this);
+    if (request !== raw) Reflect.set(request, ADMISSION, this);
     this.#client = client;
-    // The values of a WeakMap outlive their keys by a garbage collection, which has to copy them. So the headers are left out.
-    const { allowed, charged, decision, lease, localCharges, receipt } = verdict;
-    this.#granted = { allowed, charged, decision, lease, localCharges, receipt };
+    this.#verdict = verdict;
+    const { decision, lease, localCharges, receipt } = verdict;
     this.#settles = settles || (this.#outer !== undefined && this.#outer.#settles);
     this.#onlyFailures = onlyFailures;
     const canCorrect = Boolean(receipt ?? localCharges);
@@ -155,12 +158,12 @@ export class OpenAdmission implements Admission {
 
   /** Whether a lease or an estimate lasts until the response's body has ended. */
   get spansBody(): boolean {
-    return Boolean(this.#granted.lease) || this.#correction === 'settle';
+    return Boolean(this.#verdict.lease) || this.#correction === 'settle';
   }
 
   /** Whether `beforeEnd` may give back something that the caller's next request needs. */
   get givesBack(): boolean {
-    return Boolean(this.#granted.lease) || this.#correction === 'refund a success';
+    return Boolean(this.#verdict.lease) || this.#correction === 'refund a success';
   }
 
   /** Whether a function in `onlyFailures` will get the response. */
@@ -266,15 +269,15 @@ export class OpenAdmission implements Admission {
       logPredicate(`onlyFailures threw, so the request counts as a failure: ${JSON.stringify(String(error))}`);
       return;
     }
-    settleLocally(this.#granted, { cost: 0 });
-    const { receipt } = this.#granted;
+    settleLocally(this.#verdict, { cost: 0 });
+    const { receipt } = this.#verdict;
     if (!receipt) return;
     const refund = this.#client.deliver('a refund', () => this.#client.settle({ receipt, cost: 0 }));
     await settlesWithin(refund, RELEASE_WAIT_MS);
   }
 
   #release(): void {
-    const { lease } = this.#granted;
+    const { lease } = this.#verdict;
     if (!lease || this.#released) return;
     this.#renewal?.stop.abort();
     this.#released = this.#client.deliver('a release', () => this.#client.release(lease));
@@ -299,9 +302,9 @@ export class OpenAdmission implements Admission {
       return;
     }
     this.#settlement = 'sent';
-    const { receipt = '' } = this.#granted;
+    const { receipt = '' } = this.#verdict;
     const settlement = this.#reports.settlement(receipt, this.#aborted());
-    settleLocally(this.#granted, settlement);
+    settleLocally(this.#verdict, settlement);
     if (receipt) void this.#client.deliver('a settlement', () => this.#client.settlePriced(settlement));
   }
 }

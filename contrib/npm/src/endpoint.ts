@@ -1,10 +1,9 @@
 import type { ConnectionOptions } from 'node:tls';
 
 import { Health } from './health.js';
-import type { Exchange, Failure } from './http1/connection.js';
+import type { Exchange, Outcome } from './http1/connection.js';
 import { dialer, hostOf } from './http1/dial.js';
 import { Pool } from './http1/pool.js';
-import type { Reply } from './http1/reader.js';
 import type { Strictness } from './strictness.js';
 
 /** What all endpoints of a client have in common. */
@@ -64,7 +63,7 @@ export class Endpoint {
   }
 
   /** Sends one request. */
-  send(call: Call): Promise<Reply | Failure> {
+  send(call: Call): Promise<Outcome> {
     const { connectMs, totalMs, reuse, isProbe = false } = call;
     return new Promise((resolve) => {
       this.#pool.send({
@@ -73,15 +72,9 @@ export class Endpoint {
         totalMs,
         reuse,
         keepsProcessAlive: !isProbe,
-        onReply: (reply) => {
-          this.#hasEverResponded = true;
-          this.health.responded();
-          resolve(reply);
-        },
-        onFailure: (failure) => {
-          this.#owner.missed(!this.health.isSilent);
-          this.health.missed(failure.reason, { isTimeout: failure.isTimeout, isProbe });
-          resolve(failure);
+        onOutcome: (outcome) => {
+          this.#record(outcome, isProbe);
+          resolve(outcome);
         },
       });
     });
@@ -106,6 +99,16 @@ export class Endpoint {
   close(): void {
     this.health.close();
     this.#pool.close();
+  }
+
+  #record(outcome: Outcome, isProbe: boolean): void {
+    if ('status' in outcome) {
+      this.#hasEverResponded = true;
+      this.health.responded();
+      return;
+    }
+    this.#owner.missed(!this.health.isSilent);
+    this.health.missed(outcome.reason, { isTimeout: outcome.isTimeout, isProbe });
   }
 
   #message({ path, body, patienceMs }: Call): string {

@@ -90,12 +90,14 @@ async function limitRequest<R extends ExpressRequest>(
   try {
     const { verdict } = await gate.enter(new NodeArrival(request, request, response, pathsOf), [request]);
     if (response.headersSent) return; // by another middleware, such as a timeout
-    setHeaders(verdict, response);
     if (verdict.allowed) {
+      // This comes first because it changes the response's hidden class, and V8 would look up what setHeader reads again.
       keepTighter(verdict, response);
+      setHeaders(verdict, response);
       next();
       return;
     }
+    setHeaders(verdict, response);
     const statusBefore = response.statusCode;
     response.statusCode = verdict.status;
     if (!verdict.callsOnDenied) {

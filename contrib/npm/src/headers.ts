@@ -2,6 +2,7 @@ import type { OutgoingHttpHeader } from 'node:http';
 
 import { linesOf } from './responseend.js';
 import { LIMIT_HEADER, tighterHeaders, type ReadHeader } from './tighter.js';
+import { isObject } from './transport.js';
 import type { Verdict } from './verdict.js';
 
 const LIST = /^(vary|set-cookie|access-control-expose-headers)$/i;
@@ -47,17 +48,19 @@ export function keepTighter(verdict: Verdict, response: HeaderWriter): void {
   Reflect.set(response, 'writeHead', (...args: unknown[]): unknown => {
     if (Reflect.get(response, 'headersSent')) return writeHead.apply(response, args) as unknown;
     const given = args.at(-1);
-    const givenLimits = linesOf(given).filter(([name]) => LIMIT_HEADER.test(name));
-    if (givenLimits.length > 0) {
-      // These would replace the merged ones.
-      args[args.length - 1] = withoutLimits(given as object);
-      for (const [name] of givenLimits) response.setHeader(name, valuesOf(givenLimits, name));
-    }
+    if (isObject(given)) args[args.length - 1] = moveLimits(given, response);
     // A handler that has removed a header wants none.
     const hasChanged = telling.some(([name, value]) => (response.getHeader(name) ?? value) !== value);
     if (hasChanged) merge(verdict, response, readerOf(response), args[0] === 429);
     return writeHead.apply(response, args) as unknown;
   });
+}
+
+/** Moves the rate limit headers from an argument of `writeHead`, where they would replace the merged ones, to the response. */
+function moveLimits(given: object, response: HeaderWriter): object {
+  const limits = linesOf(given).filter(([name]) => LIMIT_HEADER.test(name));
+  for (const [name] of limits) response.setHeader(name, valuesOf(limits, name));
+  return limits.length > 0 ? withoutLimits(given) : given;
 }
 
 /** Returns the headers of a finished response, with those of a verdict added. */

@@ -40,8 +40,15 @@ export function seemsProxied(incoming: Incoming): boolean {
 
 /** Returns the entries in all the lines of a header. */
 export function entriesOf({ headers }: Sender, header: string): string[] {
-  const entries = headers.flatMap(([name, value]) => (name === header ? value.split(',') : []));
-  return entries.map((entry) => entry.trim()).filter((entry) => entry !== '');
+  const entries: string[] = [];
+  for (const [name, value] of headers) {
+    if (name !== header) continue;
+    for (const entry of value.split(',')) {
+      const trimmed = entry.trim();
+      if (trimmed !== '') entries.push(trimmed);
+    }
+  }
+  return entries;
 }
 
 /** Also reads an element of Forwarded, such as `for="[2001:db8::1]";proto=https`. */

@@ -15,6 +15,7 @@ const STEPS = 8;
  */
 export class Timeout {
   readonly #expire: () => void;
+  /** While it is set, it fires before the current step ends, or when it does. */
   #timer: NodeJS.Timeout | undefined;
   #stepMs = 0;
   #stepStartedAt = 0;
@@ -37,15 +38,11 @@ export class Timeout {
     const stepMs = Math.max(Math.ceil(ms / STEPS), 1);
     this.#stepsLeft = STEPS;
     this.#stepStartedAt = performance.now();
-    if (this.#timer && stepMs === this.#stepMs) {
-      this.#timer.refresh();
-      return;
-    }
+    // Moving the timer for each request would cost more than letting it fire early now and then.
+    if (this.#timer && stepMs === this.#stepMs) return;
     clearTimeout(this.#timer);
     this.#stepMs = stepMs;
-    this.#timer = setTimeout(() => {
-      this.#step();
-    }, stepMs).unref();
+    this.#wakeAfter(stepMs);
   }
 
   /** Stops the timeout, and keeps its timer for the next start. */
@@ -60,12 +57,27 @@ export class Timeout {
     this.#timer = undefined;
   }
 
-  #step(): void {
+  #wakeAfter(ms: number): void {
+    this.#timer = setTimeout(() => {
+      this.#wake();
+    }, ms).unref();
+  }
+
+  #wake(): void {
+    this.#timer = undefined;
     if (this.#stepsLeft === undefined) return;
+    const now = performance.now();
+    const restOfStepMs = Math.floor(this.#stepStartedAt + this.#stepMs - now);
+    // The timeout has been started again since the timer was set.
+    if (restOfStepMs > 0) {
+      this.#wakeAfter(restOfStepMs);
+      return;
+    }
+
     this.#stepsLeft--;
-    this.#stepStartedAt = performance.now();
+    this.#stepStartedAt = now;
     if (this.#stepsLeft > 0) {
-      this.#timer?.refresh();
+      this.#wakeAfter(this.#stepMs);
       return;
     }
     setImmediate(() => {

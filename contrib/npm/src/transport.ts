@@ -3,11 +3,10 @@ import { performance } from 'node:perf_hooks';
 import type { Endpoint } from './endpoint.js';
 import { RefusedError, UnavailableError } from './errors.js';
 import type { Host } from './host.js';
-import type { Failure } from './http1/connection.js';
-import type { Reply } from './http1/reader.js';
+import type { Outcome } from './http1/connection.js';
 import { Refusals } from './refusals.js';
 import type { Strictness } from './strictness.js';
-import { settlesWithin, Timeout } from './timeout.js';
+import { settlesWithin } from './timeout.js';
 import type { Decision, Problem } from './types.js';
 
 /** A route and the shape of its result. */
@@ -104,8 +103,10 @@ type Answer<T> = { result: T } | undefined;
 
 /** The attempts of one call. Another follows a failure if that is safe and time is left. */
 class Attempts<T> {
-  /** Not a deadline on the clock, which one stall of this process would use up. */
-  readonly #budget = new Timeout();
+  /** What the last attempt has left of the call's time. One stall of this process would use up a deadline on the clock. */
+  #leftMs = 0;
+  /** Whether the caller has its result. An attempt that ran beside the successful one may still be open. */
+  #isOver = false;
   readonly #failures: string[] = [];
   /** The requests that have been sent, or may have been, and have not certainly failed. */
   #open = 0;
@@ -120,7 +121,11 @@ class Attempts<T> {
   ) {}
 
   async run(): Promise<T> {
-    const lookups = this.hosts.map((host) => host.refresh()?.wait()).filter((lookup) => lookup !== undefined);
+    const lookups: Promise<unknown>[] = [];
+    for (const host of this.hosts) {
+      const lookup = host.refresh();
+      if (lookup) lookups.push(lookup.wait());
+    }
     let leftMs = this.timeoutMs;
     if (lookups.length > 0) {
       const waitMs = Math.min(STALE_WAIT_MS, leftMs / 4);
@@ -131,7 +136,7 @@ class Attempts<T> {
       const answer = (await this.#tryKnown(leftMs)) ?? (await this.#tryAfterLookups());
       if (answer) return answer.result;
     } finally {
-      this.#budget.clear();
+      this.#isOver = true;
     }
     const reasons = this.#failures.length > 0 ? this.#failures : this.hosts.map((host) => host.whyUnusable);
     throw new UnavailableError(`no answer from Murmurate: ${reasons.join('; ')}`, this.#open > 0);
@@ -144,7 +149,7 @@ class Attempts<T> {
   /** Tries the known addresses that the call has yet to try, the suspect ones last. */
   #tryKnown(leftMs: number): Promise<Answer<T>> | undefined {
     if (!this.#isSafeToSend) return undefined;
-    this.#budget.start(leftMs);
+    this.#leftMs = leftMs;
     const untried = this.#untried();
     const endpoint = untried.find(({ health }) => !health.isSuspect) ?? untried[0];
     if (!endpoint) return undefined;
@@ -156,20 +161,20 @@ class Attempts<T> {
   async #tryBeforeOthers(endpoint: Endpoint, leftMs: number): Promise<Answer<T>> {
     // An address that drops packets must leave half of the time for the next one, even if stalls have prolonged its half.
     const halfMs = leftMs / 2;
-    const tryRest = async (): Promise<Answer<T>> => this.#tryKnown(Math.max(this.#budget.leftMs, halfMs));
     const first = this.#attempt(endpoint, halfMs, leftMs);
-    if (!this.route.idempotent || (await settlesWithin(first, halfMs))) return (await first) ?? tryRest();
+    const goesInTurn = !this.route.idempotent || (await settlesWithin(first, halfMs));
+    if (goesInTurn) return (await first) ?? this.#tryKnown(Math.max(this.#leftMs, halfMs));
     // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
     endpoint.health.suspect();
-    const rest = tryRest();
+    const rest = Promise.resolve(this.#tryKnown(halfMs));
     return Promise.race([first.then((answer) => answer ?? rest), rest.then((answer) => answer ?? first)]);
   }
 
   /** Waits for the first addresses of a name, or for the new address of a node that may have moved. */
   async #tryAfterLookups(): Promise<Answer<T>> {
     let lookups = this.hosts.flatMap((host) => host.awaitedLookup ?? []);
-    while (this.#isSafeToSend && this.#budget.leftMs > 0) {
-      let leftMs = this.#budget.leftMs;
+    while (this.#isSafeToSend && this.#leftMs > 0) {
+      let leftMs = this.#leftMs;
       // A lookup may also have ended during the last attempt.
       if (this.#untried().length === 0) {
         lookups = lookups.filter(({ isPending }) => isPending);
@@ -199,9 +204,10 @@ class Attempts<T> {
     this.#open++;
     try {
       let outcome = await this.#send(endpoint, turnMs, totalMs);
-      const resends = isBroken(outcome) && this.route.idempotent && this.#budget.leftMs > 0;
-      if (resends) outcome = await this.#resend(endpoint, turnMs);
-      const result = interpret(this.route, replyOf(outcome, endpoint), endpoint);
+      const resends = isBroken(outcome) && this.route.idempotent && outcome.leftMs > 0 && !this.#isOver;
+      if (resends) outcome = await this.#resend(endpoint, turnMs, outcome.leftMs);
+      this.#leftMs = outcome.leftMs;
+      const result = interpret(this.route, outcome, endpoint);
       endpoint.health.trust();
       return { result };
     } catch (error) {
@@ -213,7 +219,7 @@ class Attempts<T> {
     }
   }
 
-  #send(endpoint: Endpoint, turnMs: number, totalMs: number): Promise<Reply | Failure> {
+  #send(endpoint: Endpoint, turnMs: number, totalMs: number): Promise<Outcome> {
     // An overloaded node must answer before the call fails open, or is repeated at the next address.
     const patienceMs = this.route.idempotent ? turnMs : totalMs;
     const reuse = this.route.idempotent ? 'at once' : 'checked';
@@ -221,8 +227,7 @@ class Attempts<T> {
   }
 
   /** Sends an idempotent call once more after its connection has broken. */
-  #resend(endpoint: Endpoint, turnMs: number): Promise<Reply | Failure> {
-    const { leftMs } = this.#budget;
+  #resend(endpoint: Endpoint, turnMs: number, leftMs: number): Promise<Outcome> {
     this.#open++; // the broken request may have taken effect, whatever becomes of this one
     const times = { connectMs: leftMs, totalMs: leftMs, patienceMs: Math.min(turnMs, leftMs) };
     // A proxy that has closed one idle connection has probably closed the older ones too.
@@ -235,14 +240,8 @@ function targetOf({ path, query }: Route<unknown>): string {
 }
 
 /** Whether the connection has closed under a request. Some proxies send a 408 as they close an idle one. */
-function isBroken(outcome: Reply | Failure): boolean {
+function isBroken(outcome: Outcome): boolean {
   return 'status' in outcome ? outcome.status === 408 : outcome.wasSent && !outcome.isTimeout;
-}
-
-/** Throws if there was no response. */
-function replyOf(outcome: Reply | Failure, endpoint: Endpoint): Reply {
-  if ('status' in outcome) return outcome;
-  throw new UnavailableError(`${endpoint.label}: ${outcome.reason}`, outcome.wasSent);
 }
 
 function rotate<T>(items: T[], by: number): T[] {
@@ -254,8 +253,10 @@ function rotate<T>(items: T[], by: number): T[] {
 const NOT_CHARGED = 'nothing was charged';
 
 /** Goes by the body, not the status, because a policy can deny with any status. */
-function interpret<T>(route: Route<T>, { status, text }: Reply, endpoint: Endpoint): T {
+function interpret<T>(route: Route<T>, outcome: Outcome, endpoint: Endpoint): T {
   const origin = endpoint.label;
+  if (!('status' in outcome)) throw new UnavailableError(`${origin}: ${outcome.reason}`, outcome.wasSent);
+  const { status, text } = outcome;
   const body = parse(text);
   if (route.isResult(body)) return body;
   // A proxy's size limit is not an outage, or a caller could reach the failure mode with a large request.

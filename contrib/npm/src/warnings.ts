@@ -88,8 +88,9 @@ export class Warnings<Request> {
   /** A proxy that does not write the header, such as nginx with a bare proxy_pass, passes on that of a visitor. */
   #checkLocalProxy(incoming: Incoming): void {
     const seen = this.#forwardedFromHost;
-    if (seen.size === 2 || !assumesProxy(incoming)) return;
-    seen.add(entriesOf(incoming, 'x-forwarded-for').length > 0);
+    const isForwarded = entriesOf(incoming, 'x-forwarded-for').length > 0;
+    if (seen.has(isForwarded) || !assumesProxy(incoming)) return;
+    seen.add(isForwarded);
     if (seen.size < 2) return;
     const { noProxyAdvice = "return the socket's address from the option ip" } = this.#proxies;
     // On a Unix socket, only the header can tell callers apart.

@@ -6,7 +6,7 @@ import { ResponseReader, type Reply } from './reader.js';
 
 const CLOSED_EARLY = 'the connection closed before the end of the response';
 
-/** A request and its caller. Either `onReply` or `onFailure` is called, once. */
+/** A request and its caller. */
 export interface Exchange {
   /** The head and the body. */
   message: string;
@@ -15,11 +15,14 @@ export interface Exchange {
   /** When it may take an idle connection. `checked` first lets the event loop see whether the server has closed it. */
   reuse: 'at once' | 'checked' | 'never';
   keepsProcessAlive: boolean;
-  onReply: (reply: Reply) => void;
-  onFailure: (failure: Failure) => void;
+  /** It is called once. */
+  onOutcome: (outcome: Outcome) => void;
 }
 
-export interface Failure {
+/** How a request has ended. `leftMs` is what remains of its `totalMs`, as a Timeout counts. */
+export type Outcome = (Pick<Reply, 'status' | 'text'> | Failure) & { leftMs: number };
+
+interface Failure {
   reason: string;
   isTimeout: boolean;
   /** Whether the server may have received the request. */
@@ -84,12 +87,13 @@ export class Connection {
   /** Closes the connection, and fails its request if it has one. It may be called again. */
   close(reason = CLOSED_EARLY, isTimeout = false): void {
     const exchange = this.#exchange;
+    const { leftMs } = this.#totalTimeout;
     this.#exchange = undefined;
     this.#connectTimeout.clear();
     this.#totalTimeout.clear();
     this.#socket.destroy();
     this.#owner.forget(this);
-    exchange?.onFailure({ reason, isTimeout, wasSent: this.#isReady });
+    exchange?.onOutcome({ reason, isTimeout, wasSent: this.#isReady, leftMs });
   }
 
   #onReady(): void {
@@ -119,16 +123,17 @@ export class Connection {
     else this.close();
   }
 
-  #complete(reply: Reply): void {
+  #complete({ status, text, keepAliveMs }: Reply): void {
     const exchange = this.#exchange;
+    const { leftMs } = this.#totalTimeout;
     this.#exchange = undefined;
     this.#totalTimeout.stop();
     this.#socket.unref();
     // A server that has refused a large request early may never read the rest.
     const isStillWriting = this.#socket.writableLength > 0;
     if (isStillWriting) this.close();
-    else this.#owner.release(this, reply.keepAliveMs);
-    exchange?.onReply(reply);
+    else this.#owner.release(this, keepAliveMs);
+    exchange?.onOutcome({ status, text, leftMs });
   }
 
   #expire(): void {
