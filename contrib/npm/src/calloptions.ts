@@ -42,7 +42,7 @@ export function bodyOf<Args extends unknown[]>(call: Call, options: MiddlewareOp
   if (charged) body.charged = charged;
   if (!call.charge) return body;
 
-  // A charge may be built from the caller's input, and must not choose the counter.
+  // A charge may be built from the caller's input, and must neither choose the counter nor report denials.
   const { rate, name, policy, key, attributes, receipt } = body;
-  return { ...call.charge, rate, name, policy, key, attributes, receipt, charged };
+  return { ...call.charge, rate, name, policy, key, attributes, receipt, charged, cached_denials: undefined };
 }

@@ -1,4 +1,6 @@
 import { randomUUID } from 'node:crypto';
+// The fake timers of an application's test replace the global `performance`, which the cache of denials does not read.
+import { performance as realClock } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { ADMIT, isOutOfMemory, MAX_CALL_BYTES, SMALL_CALL_BYTES } from './batches.js';
@@ -9,7 +11,7 @@ import { LocalCheck, oneLineLimitOf } from './local/check.js';
 import { throttledLog } from './log.js';
 import { Nodes, type Link } from './nodes.js';
 import { encode, isDecision, isObject, type Route, type Transport } from './transport.js';
-import { NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, type AdmitAnswer } from './verdict.js';
+import { encodeHeaders, NO_ROOM, TOO_LARGE, UNDECIDED, UNLIMITED, type AdmitAnswer, type Verdict } from './verdict.js';
 import type {
   Acquisition,
   Adjustment,
@@ -50,6 +52,15 @@ export interface ClientOptions {
   onError?: ((error: UnavailableError) => void) | undefined;
   /** The authority to trust, and the client's certificate and key, as PEM text. With it, HOST:PORT means https. */
   tls?: { ca?: string; cert?: string; key?: string; servername?: string } | undefined;
+}
+
+/** A call of the middleware, with what its failure mode depends on. */
+interface SentAdmission {
+  call: Record<string, unknown>;
+  json: string;
+  link: Link;
+  ownMode: FailureMode | 'local' | undefined;
+  onlyFailures: boolean;
 }
 
 const OPTION_NAMES = ['addresses', 'token', 'timeoutMs', 'failureMode', 'retryChecks', 'onError', 'tls'];
@@ -134,22 +145,32 @@ export class Client {
   }
 
   /** Decides and charges a check. Concurrent checks share a request. */
-  check(check: Check): Promise<Decision> {
-    return this.track(async () => {
+  async check(check: Check): Promise<Decision> {
+    this.inFlight.begin();
+    try {
       const limit = oneLineLimitOf(check);
-      const call = this.retryChecks ? withId(check) : check;
-      const json = encode(call);
       const link = this.nodes.link();
+      const json = encode(check);
+      // A call with the caller's own id may repeat an admitted one.
+      const cacheKey = typeof check.id === 'string' ? undefined : json;
+      const sentAt = realClock.now();
+      const cached = link.denials.answer(link.checkReports, cacheKey, sentAt);
+      if (cached) return cached.cachedDecision();
+
+      const call = this.retryChecks ? withId(check) : check;
       const batcher = typeof call.id === 'string' ? link.checksWithIds : link.checks;
       const local = limit && this.modeOfLimit() === 'local' ? new LocalCheck(link.cluster, check, limit) : undefined;
       try {
-        const decision = await batcher.add(json);
+        const decision = await batcher.add(call === check ? json : encode(call));
+        link.denials.learn(link.checkReports, cacheKey, sentAt, decision);
         local?.follow(decision);
         return decision;
       } catch (error) {
         return this.fail(check, error, link, local);
       }
-    });
+    } finally {
+      this.inFlight.end();
+    }
   }
 
   /** Decides each check on its own. Returns a decision or an error for each, in order. */
@@ -169,7 +190,7 @@ export class Client {
   reset(target: { policy: string; all: true }): Promise<PolicyReset>;
   reset(target: Exclude<Reset, { all: true }>): Promise<Decision>;
   reset(target: Reset): Promise<Decision | PolicyReset> {
-    return this.post(RESET, target);
+    return this.changeCounts(RESET, target);
   }
 
   /**
@@ -193,17 +214,23 @@ export class Client {
    * To repeat the call yourself, give it an `id`.
    */
   adjust(adjustment: Adjustment): Promise<Decision> {
-    return this.post(ADJUST, withId(adjustment));
+    return this.changeCounts(ADJUST, withId(adjustment));
   }
 
   /** Deletes a key's counters, stored text and history, and returns whether it had any. Needs admin access. */
   async erase(target: Erasure): Promise<boolean> {
-    return (await this.post(ERASE, target)).found;
+    const { found } = await this.track(async () => {
+      const link = this.nodes.link();
+      // A later report would put the key back into the node's lists of denied keys.
+      await link.denials.clear();
+      return sendChange(link, ERASE, target);
+    });
+    return found;
   }
 
   /** Charges the real cost of a check that was made with `receipt: true`, which may be a provider's `usage` object. */
   settle(settlement: Settlement): Promise<Decision> {
-    return this.post(SETTLE, settlement);
+    return this.changeCounts(SETTLE, settlement);
   }
 
   /** Denies every call for a key during `for_ms`, at most an hour. It can only lengthen a wait. */
@@ -215,7 +242,9 @@ export class Client {
   async acquire(acquisition: Acquisition): Promise<Decision> {
     const link = this.nodes.link();
     try {
-      return await this.post(ACQUIRE, withId(acquisition));
+      const decision = await this.post(ACQUIRE, withId(acquisition));
+      delete decision.strictness; // it is for the client
+      return decision;
     } catch (error) {
       return this.fail(acquisition, error, link);
     }
@@ -261,7 +290,7 @@ export class Client {
   async close(): Promise<void> {
     if (this.background.size > 0) await this.delivered();
     await this.inFlight.close();
-    this.nodes.close();
+    await this.nodes.close();
   }
 
   /** @internal Waits for the middleware's settlements and releases. */
@@ -280,38 +309,57 @@ export class Client {
     ownMode?: FailureMode | 'local',
     onlyFailures = false,
   ): Promise<AdmitAnswer | undefined> {
-    const idempotent = this.retryChecks || call.receipt === true;
-    const body = idempotent ? withId(call) : call;
-    const link = this.nodes.link();
-    const batcher = idempotent ? link.admissionsWithIds : link.admissions;
-    const json = encode(body);
-    const size = Buffer.byteLength(json);
-    // The node would close the connection during the upload, which looks like an outage.
-    if (size > MAX_CALL_BYTES) return TOO_LARGE;
+    this.inFlight.begin();
     try {
-      return await this.track(() => batcher.add(json, size));
-    } catch (error) {
-      if (!(error instanceof UnavailableError)) throw error;
-      const mode = call.rate === undefined ? (ownMode ?? this.modeWithoutCounts(call, link)) : this.modeOfLimit(ownMode);
-      // A caller must not get free requests by filling the node's memory with large ones. A full node can also hold a
-      // large call beyond the timeout, or drop it. That is not taken for an outage if a node has just asked for the body.
-      const failsOpen = mode === 'allow';
-      const hasBody = isObject(call.request) && Boolean(call.request.body);
-      const mayHaveWaited = hasBody && error.maybeApplied && size > SMALL_CALL_BYTES;
-      const isFull = isOutOfMemory(error) || (failsOpen && mayHaveWaited);
-      // An estimate stands for work that runs uncounted. With onlyFailures, it would make a success count.
-      const keepsCharge = failsOpen && !isFull && !onlyFailures;
-      const maybeCharged = call.receipt === true && error.maybeApplied;
-      // A caller that chose the id may repeat the call.
-      if (maybeCharged && !keepsCharge && !call.id) void this.refund(json);
-      if (isFull) {
-        this.logFullNode(`large requests get 503: ${error.message}`);
-        return NO_ROOM;
+      const link = this.nodes.link();
+      // A call with the caller's own id may repeat an admitted one, and nodes let no call for a receipt be cached.
+      const cacheKey = call.id || call.receipt ? undefined : encode(call);
+      const sentAt = realClock.now();
+      const cached = link.denials.answer(link.admissionReports, cacheKey, sentAt);
+      if (cached) return cached;
+
+      const idempotent = this.retryChecks || call.receipt === true;
+      const batcher = idempotent ? link.admissionsWithIds : link.admissions;
+      const json = idempotent ? encode(withId(call)) : (cacheKey ?? encode(call));
+      const size = Buffer.byteLength(json);
+      // The node would close the connection during the upload, which looks like an outage.
+      if (size > MAX_CALL_BYTES) return TOO_LARGE;
+      try {
+        const answer = await batcher.add(json, size);
+        if ('needs' in answer) return answer;
+        encodeHeaders(answer);
+        if (answer.decision) link.denials.learn(link.admissionReports, cacheKey, sentAt, answer.decision, answer);
+        return answer;
+      } catch (error) {
+        return this.failAdmission({ call, json, link, ownMode, onlyFailures }, error);
       }
-      this.tolerate(error, mode);
-      if (mode === 'local') return undefined;
-      return failsOpen ? UNLIMITED : UNDECIDED;
+    } finally {
+      this.inFlight.end();
     }
+  }
+
+  /** Applies the failure mode to a call of the middleware that has ended with `error`. */
+  private failAdmission({ call, json, link, ownMode, onlyFailures }: SentAdmission, error: unknown): Verdict | undefined {
+    if (!(error instanceof UnavailableError)) throw error;
+    const mode = call.rate === undefined ? (ownMode ?? this.modeWithoutCounts(call, link)) : this.modeOfLimit(ownMode);
+    // A caller must not get free requests by filling the node's memory with large ones. A full node can also hold a
+    // large call beyond the timeout, or drop it. That is not taken for an outage if a node has just asked for the body.
+    const failsOpen = mode === 'allow';
+    const hasBody = isObject(call.request) && Boolean(call.request.body);
+    const mayHaveWaited = hasBody && error.maybeApplied && Buffer.byteLength(json) > SMALL_CALL_BYTES;
+    const isFull = isOutOfMemory(error) || (failsOpen && mayHaveWaited);
+    // An estimate stands for work that runs uncounted. With onlyFailures, it would make a success count.
+    const keepsCharge = failsOpen && !isFull && !onlyFailures;
+    const maybeCharged = call.receipt === true && error.maybeApplied;
+    // A caller that chose the id may repeat the call.
+    if (maybeCharged && !keepsCharge && !call.id) void this.refund(json);
+    if (isFull) {
+      this.logFullNode(`large requests get 503: ${error.message}`);
+      return NO_ROOM;
+    }
+    this.tolerate(error, mode);
+    if (mode === 'local') return undefined;
+    return failsOpen ? UNLIMITED : UNDECIDED;
   }
 
   /** @internal Settles for the middleware, whose handler can no longer correct a cost that has no price. */
@@ -369,6 +417,10 @@ export class Client {
     return this.track(() => this.transport.send(route, encode(body)));
   }
 
+  private changeCounts<T>(route: Route<T>, body: unknown): Promise<T> {
+    return this.track(() => sendChange(this.nodes.link(), route, body));
+  }
+
   private async track<T>(start: () => Promise<T>): Promise<T> {
     this.inFlight.begin();
     try {
@@ -414,6 +466,15 @@ export class Client {
       limits: [],
       error,
     };
+  }
+}
+
+/** Sends a call that can give units back. Even one that fails may have done so, and so ends the cached denials. */
+async function sendChange<T>({ transport, denials }: Link, route: Route<T>, body: unknown): Promise<T> {
+  try {
+    return await transport.send(route, encode(body));
+  } finally {
+    denials.outdate();
   }
 }
 

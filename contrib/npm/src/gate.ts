@@ -14,7 +14,7 @@ import type { Rates } from './limit/rates.js';
 import { LocalLimit } from './local/limit.js';
 import { throttledLog } from './log.js';
 import { checkOptions, methodsOf, type GateOptions } from './options.js';
-import { forOnDenied, NO_ROOM, refusal, TOO_LARGE, UNDECIDED, UNLIMITED, withByteHeaders, type Verdict } from './verdict.js';
+import { forOnDenied, NO_ROOM, refusal, TOO_LARGE, UNDECIDED, UNLIMITED, type Verdict } from './verdict.js';
 import { Warnings, type Proxies } from './warnings.js';
 
 /** @internal A request that has reached the middleware. */
@@ -115,13 +115,19 @@ export class Gate<Args extends [object, ...unknown[]]> {
           await description.add(answer.needs);
           continue;
         }
+        // The warnings and the local counters have already seen a node deny this call.
+        if (answer?.cachedDecision) {
+          // Only onDenied can read the decision, and a copy of it is expensive.
+          const verdict = options.onDenied ? { ...answer, decision: answer.cachedDecision() } : answer;
+          return { verdict, sentAt };
+        }
         if (!this.#hasReachedNode) this.#noteAnswer(answer, client);
         if (answer?.decision) client.isLoopbackUntrusted = answer.loopback_untrusted === true;
         incoming.isLoopbackUntrusted = client.isLoopbackUntrusted;
         const verdict = this.#countLocally(answer, client, arrival, call, incoming);
         this.#warnings.observe(args[0], call, incoming, verdict);
         this.#warnings.checkAddress(call, incoming, answer, arrival);
-        return { verdict: withByteHeaders(verdict), sentAt };
+        return { verdict, sentAt };
       }
       return { verdict: UNSATISFIED, sentAt: 0 };
     } catch (error) {

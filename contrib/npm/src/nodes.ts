@@ -1,5 +1,6 @@
 import type { Batcher } from './batcher.js';
 import { admitBatcher, checkBatcher, type AdmitBatcher } from './batches.js';
+import { DeniedCache } from './deniedcache.js';
 import { connectByEnvironment, serverVariable } from './environment.js';
 import { Host } from './host.js';
 import { Strictness } from './strictness.js';
@@ -25,6 +26,10 @@ export interface Link {
   checksWithIds: Batcher<Decision>;
   admissions: AdmitBatcher;
   admissionsWithIds: AdmitBatcher;
+  denials: DeniedCache;
+  // The reports of cached denials have their own batches too, because a node of 0.7 refuses a batch that has one.
+  checkReports: Batcher<Decision>;
+  admissionReports: AdmitBatcher;
 }
 
 /** The nodes of a client: those that it was given, or else those of MURMURATE_SERVER. */
@@ -50,8 +55,12 @@ export class Nodes {
     return link;
   }
 
-  close(): void {
-    for (const { transport } of this.#links.values()) transport.close();
+  /** Reports the cached denials, and closes the connections. */
+  async close(): Promise<void> {
+    for (const { denials, transport } of this.#links.values()) {
+      await denials.clear();
+      transport.close();
+    }
   }
 
   #connect(): Link {
@@ -68,6 +77,7 @@ export class Nodes {
 
     const headers = {
       'content-type': 'application/json',
+      'x-murmurate-caches-denials': '1',
       ...(token ? { authorization: `Bearer ${token.trim()}` } : {}),
     };
     const strictness = new Strictness();
@@ -82,6 +92,9 @@ export class Nodes {
       checksWithIds: checkBatcher(transport, true),
       admissions: admitBatcher(transport, false),
       admissionsWithIds: admitBatcher(transport, true),
+      denials: new DeniedCache(),
+      checkReports: checkBatcher(transport, false),
+      admissionReports: admitBatcher(transport, false),
     };
   }
 }

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 import { Client } from './client.js';
 import { closeDefaultClient } from './defaultclient.js';
+import { outdateAllDenials } from './deniedcache.js';
 import { MurmurateError } from './errors.js';
 import { NodeProcess } from './nodeprocess.js';
 import { isObject } from './transport.js';
@@ -99,15 +100,19 @@ function connect(address: string, stop?: () => Promise<void>): PrivateNode {
     async reset() {
       // Another node may have the port by now.
       if (closed) throw new MurmurateError('the private node is closed');
-      await call(address, 'DELETE', '/v1/counters/inline');
-      const { policies } = (await call(address, 'GET', '/v1/policies')) as { policies: { name: string }[] };
-      for (const { name } of policies) await call(address, 'POST', '/v1/reset', { policy: name, all: true });
+      await resetAll(address).finally(outdateAllDenials);
     },
     close() {
       closed ??= client.close().then(stop);
       return closed;
     },
   };
+}
+
+async function resetAll(address: string): Promise<void> {
+  await call(address, 'DELETE', '/v1/counters/inline');
+  const { policies } = (await call(address, 'GET', '/v1/policies')) as { policies: { name: string }[] };
+  for (const { name } of policies) await call(address, 'POST', '/v1/reset', { policy: name, all: true });
 }
 
 /** Avoids the global fetch and agent, which tests often replace. */

@@ -14,7 +14,7 @@ export class Strictness {
     return this.#known.version;
   }
 
-  /** Takes the field `strictness` out of a node's answer to a check. */
+  /** Reads the field `strictness` of a node's answer to a check. */
   learnFrom(answer: { strictness?: Told }): void {
     const told = answer.strictness;
     // A node of release 0.7 does not tell, and may have other policies than the node before it.
@@ -22,7 +22,6 @@ export class Strictness {
       this.#known = UNKNOWN;
       return;
     }
-    delete answer.strictness;
     const { version, strict, ordinary } = told;
     // The version goes into a header.
     if (strict && ordinary && /^\w+$/.test(version)) {

@@ -99,7 +99,7 @@ export interface UsageQuery {
 }
 
 /** A node's decision, or that of the client's failure mode. */
-export type Decision = Schemas['Decision'] & {
+export type Decision = Omit<Schemas['Decision'], 'cache_ms'> & {
   /** Why no node decided. Present only if the client's failure mode did. */
   error?: Error;
 };

@@ -17,6 +17,8 @@ export interface Verdict {
   /** Tells the node, in a later call for the same request, what has been charged. */
   charged?: string;
   decision?: Decision;
+  /** @internal Present in place of `decision` if the client has answered from its cache. It returns a fresh copy. */
+  cachedDecision?: () => Decision;
   /** Whether the request was counted by an address that seems to be a proxy's. */
   untrusted_proxy?: boolean;
   /** Whether the request was counted by its address although it has none. */
@@ -69,10 +71,10 @@ export const NO_ROOM = refusal(503, 'the rate limiter has no memory left for lar
 export const TOO_LARGE = refusal(413, 'the parts of the request that rate limits depend on are too large');
 
 /** Encodes header values as UTF-8, because Node.js sends one byte for each character. */
-export function withByteHeaders(verdict: Verdict): Verdict {
-  const isASCII = verdict.headers.every(([, value]) => !/[\u0080-\uffff]/.test(value));
-  if (isASCII) return verdict;
-  return { ...verdict, headers: verdict.headers.map(([name, value]) => [name, Buffer.from(value).toString('latin1')]) };
+export function encodeHeaders({ headers }: Verdict): void {
+  for (const line of headers) {
+    if (/[\u0080-\uffff]/.test(line[1])) line[1] = Buffer.from(line[1]).toString('latin1');
+  }
 }
 
 /** Whether a limit was exceeded, as opposed to the limiter failing. */

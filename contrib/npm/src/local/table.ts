@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 
+import { outdateAllDenials } from '../deniedcache.js';
 import type { Rate } from '../limit/rate.js';
 import { SlidingLog, type Entry } from './slidinglog.js';
 
@@ -25,6 +26,7 @@ export function resetLocalCounts(): void {
   // Middleware keeps its table, so the tables stay.
   for (const table of tables.values()) table.clear();
   totalBytes = 0;
+  outdateAllDenials();
 }
 
 /** @internal The logs of one limit, by key. */
