@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// The figures of the readers of a large configuration. The peaks are under a limit of 128 MiB.
+// The figures of the readers of a large configuration. The peaks are under a limit of 128 MiB, and include
+// the pages of the program's file.
 const (
 	dashboardBytesRatio = "Dashboard, 2,000 policies / 200: bytes of a poll"
 	stalledReadersPeak  = "50 stalled readers of the usage CSV: peak MiB"

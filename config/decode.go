@@ -45,6 +45,8 @@ func (d *document) decodeScalar(n *configfile.Node, s *schema, path string, dst 
 	if !ok {
 		return false
 	}
+	d.scalars++
+	d.textBytes += int64(len(written))
 	if s.kind == text {
 		dst.SetString(s.normalize(written))
 		return true
@@ -79,11 +81,14 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 		d.fault(int(n.Line), path, "expected a map (%s: ...), got %s", s.names[0], describe(n))
 		return false
 	}
+	if !d.hasRoom(n, path, int64(len(n.Children))*indexEntryBytes) {
+		return false
+	}
 	if s.isMatch() {
 		expandShorthand(n, s)
 	}
 	top := path == "" || d.roots[path] != nil
-	for i := 0; i < len(n.Children) && !d.hasStopped(); i++ {
+	for i := 0; i < len(n.Children) && d.hasRoom(&n.Children[i], path, 0); i++ {
 		entry := &n.Children[i]
 		field := s.fields[entry.Key]
 		first := d.child(n, entry.Key)
@@ -161,13 +166,15 @@ func (d *document) decodeList(n *configfile.Node, s *schema, path string, dst re
 		elements = []configfile.Node{*n}
 	}
 	// An invalid element keeps its place, so that the others keep their paths.
-	first := min(len(elements), maxFaults)
-	decoded := reflect.MakeSlice(dst.Type(), first, first)
-	for i := 0; i < len(elements) && !d.hasStopped(); i++ {
+	decoded := reflect.MakeSlice(dst.Type(), 0, 0)
+	for i := 0; i < len(elements) && d.hasRoom(&elements[i], path, 0); i++ {
 		// A policy is far larger than a line of a list that does not belong here. So room is made only
 		// as decoding goes on, which it does not after too many errors.
 		if i == decoded.Len() {
-			length := min(len(elements), 4*i)
+			length := min(len(elements), max(4*i, maxFaults))
+			if !d.hasRoom(&elements[i], path, int64(length)*int64(dst.Type().Elem().Size())) {
+				break
+			}
 			longer := reflect.MakeSlice(dst.Type(), length, length)
 			reflect.Copy(longer, decoded)
 			decoded = longer

@@ -43,7 +43,7 @@ func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 		if warnings := c.Warnings(); warnings != nil {
 			t.Errorf("%v in\n%s", warnings, block[1])
 		}
-		notePaths(d.treeWithOverrides(), "", written)
+		notePaths(d.treeWithOverrides(nil), "", written)
 	}
 	for _, path := range policyPaths(root.fields["policies"].elem, "policies") {
 		if name := path[strings.LastIndexByte(path, '.')+1:]; !strings.Contains(string(page), "`"+name) {

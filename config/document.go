@@ -39,8 +39,12 @@ type document struct {
 	indexes map[*configfile.Node]map[string]*configfile.Node
 	// broken reports that the configuration file could not be parsed, or that decoding has stopped.
 	broken bool
-	// isTight reports that compiling the policies takes most of the memory. That is not done only to find more errors.
-	isTight bool
+	// hasStopped reports that decoding cannot go on, because there are too many errors or too little memory.
+	hasStopped bool
+	// room bounds the memory of a reload. It is nil at a start.
+	room *resources.Room
+	// scalars counts the decoded values, and textBytes adds up their lengths. An alias counts at each use.
+	scalars, textBytes int64
 	// forOutline limits the validation to the policies; see Outline.
 	forOutline bool
 	// noListen reports that the HTTP listeners are not opened; see Source.NoListen.
@@ -52,19 +56,21 @@ type document struct {
 }
 
 // parseDocument parses a configuration file; name is what errors call it.
-func parseDocument(parser *configfile.Parser, name string, data []byte) *document {
+func parseDocument(room *resources.Room, name string, data []byte) *document {
 	d := &document{
 		sourceFile: sourceFile{file: name, data: data},
 		roots:      make(map[string]*sourceFile), config: Default(),
 		unsound: make(map[string]bool), above: make(map[string]bool), unnamed: make(map[string]bool),
 		explicit: make(map[string]bool), ignored: make(map[string]bool),
+		room:    room,
 		indexes: make(map[*configfile.Node]map[string]*configfile.Node),
 	}
 	d.config.Policies = nil
 	d.config.Limiter.MaxKeys = resources.NodeMemory().DefaultMaxKeys(false)
-	if tree, err := parser.Parse(name, data); err != nil {
+	if tree, err := configfile.ParseWithin(room, name, data); err != nil {
 		d.broken = true
 		d.fault(err.Line, "", "%s", err.Detail)
+		d.hasStopped = err.TooLarge
 	} else {
 		d.tree = tree
 	}
@@ -113,7 +119,7 @@ func (d *document) find(path string) (n *configfile.Node, exact bool) {
 	source, within := d.place(path)
 	n = &source.tree
 	if listOf(path) == "overrides" {
-		n = source.treeWithOverrides()
+		n = source.treeWithOverrides(d.room)
 	}
 	for step := range strings.FieldsFuncSeq(within, func(r rune) bool { return r == '.' || r == '[' }) {
 		next := d.child(n, step)
@@ -175,19 +181,23 @@ func (d *document) fault(line int, path, format string, args ...any) {
 
 // faultBeside reports an error that leaves the value at path usable.
 func (d *document) faultBeside(line int, path, format string, args ...any) {
-	if d.hasStopped() {
+	if d.hasStopped {
 		return
 	}
 	d.faults = append(d.faults, d.at(line, path, fmt.Sprintf(format, args...)))
 	if len(d.faults) == maxFaults {
-		last := d.at(line, path, fmt.Sprintf("the rest is not checked, because there are %d errors so far", maxFaults))
-		d.faults = append(d.faults, last)
-		d.broken = true
+		d.stop(line, path, restNotChecked)
 	}
 }
 
-// hasStopped reports whether there are too many errors to go on decoding.
-func (d *document) hasStopped() bool { return len(d.faults) > maxFaults }
+// stop ends decoding with a last error.
+func (d *document) stop(line int, path, detail string) {
+	if !d.hasStopped {
+		d.faults = append(d.faults, d.at(line, path, detail))
+	}
+	d.hasStopped = true
+	d.broken = true
+}
 
 func (d *document) at(line int, path, detail string) Fault {
 	source, within := d.place(path)

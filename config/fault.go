@@ -40,7 +40,7 @@ func (f Fault) String() string {
 }
 
 // Faults is the error for an invalid configuration. It lists every problem found. The search
-// stops after 10,000 settings that cannot be read.
+// stops after 10,000 invalid settings.
 type Faults struct { //nolint:errname // plural: it is many faults
 	// List is never empty. Errors in the configuration file come first, by line, then
 	// those in policies_dir, then the others.
@@ -50,6 +50,8 @@ type Faults struct { //nolint:errname // plural: it is many faults
 // maxFaults is the number of errors at which decoding stops. An error takes much more memory than the
 // line that causes it, and a wrong file can have one on every line.
 const maxFaults = 10_000
+
+var restNotChecked = fmt.Sprintf("the rest is not checked, because there are %d errors so far", maxFaults)
 
 // maxPrinted is the number of errors that Faults.Error lists.
 const maxPrinted = 50

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // files records the files and directory listings that a configuration was read from, so
@@ -22,8 +22,8 @@ type files struct {
 	contents map[string]content // by path
 	lists    map[string]content // by path of the directory
 	pipes    pipes
-	// parser is for the configuration file and those of policies_dir.
-	parser configfile.Parser
+	// room bounds the memory of a reload. It is nil at a start.
+	room *resources.Room
 }
 
 // pipes holds, by path, the content of files that can be read only once.
@@ -50,11 +50,9 @@ var errNotRegular = errors.New("cannot be read: not a regular file")
 
 // read reads and records a regular file. Its errors omit the name.
 func (f *files) read(path string) ([]byte, error) {
-	if info, err := os.Stat(path); err == nil { //nolint:gosec // as in copyFile
-		if tooLarge := f.parser.CheckSize(info.Size()); tooLarge != nil {
-			f.note(path)
-			return nil, errors.New(tooLarge.Detail)
-		}
+	if info, err := os.Stat(path); err == nil && !f.room.Has(info.Size()) { //nolint:gosec // as in copyFile
+		f.note(path)
+		return nil, tooLargeError{f.room}
 	}
 	var data bytes.Buffer
 	if err := f.copy(&data, path); err != nil {

@@ -59,7 +59,6 @@ func load(d *document, s Source, f *files) (*Config, error) {
 			faults = append(faults, o.fault(problem{path: policiesDirPath, detail: err.Error()}))
 		}
 	}
-	d.isTight = f.parser.IsTight()
 	d.pruneOverrides()
 	faults = slices.Concat(faults, d.faults, envFaults, flagFaults)
 	c, err := merge(d.config, set)
@@ -86,6 +85,9 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	default:
 		faults = slices.Concat(faults, misspelled, emptyTokens(d.env, c))
 		problems, warnings = c.validate(o, f)
+	}
+	if len(problems) > maxFaults {
+		problems = append(problems[:maxFaults], problem{path: problems[maxFaults-1].path, detail: restNotChecked})
 	}
 	for _, p := range problems {
 		faults = append(faults, o.fault(p))

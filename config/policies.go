@@ -36,9 +36,9 @@ func (c *Config) policies(o *origin) (*policy.Set, []*policy.InputError) {
 		b := builder{path: fmt.Sprintf("policies[%d]", i), origin: o, zones: zones, allowsDurable: c.Node.DataDir != "" || c.Cluster.Role == string(cluster.RoleClient)}
 		built[i] = b.build(&c.Policies[i])
 		faults = append(faults, b.faults...)
-	}
-	if len(faults) > 0 && o.doc.isTight {
-		return nil, faults
+		if len(faults) > maxFaults {
+			return nil, faults
+		}
 	}
 	set, err := policy.NewSet(built...)
 	faults = append(faults, policy.InputErrors(err)...)
@@ -105,7 +105,7 @@ func (b *builder) build(written *Policy) policy.Policy {
 	}
 	p.Overrides = slices.Grow(p.Overrides, len(written.Overrides))
 	for i := range written.Overrides {
-		if len(b.faults) >= maxFaults && b.origin.doc.isTight {
+		if len(b.faults) > maxFaults {
 			break
 		}
 		o := &written.Overrides[i]

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -37,17 +38,21 @@ func (d *document) readPoliciesDir(dir string, f *files) error {
 	}
 	for _, name := range names {
 		file := filepath.Join(dir, name)
+		if d.hasStopped {
+			f.note(file) // a change of any file must cause the next reload
+			continue
+		}
 		data, err := f.read(file)
-		d.readPolicy(&f.parser, file, data, err)
+		d.readPolicy(file, data, err)
 	}
 	return nil
 }
 
 // readPolicy adds the policy in a file; err is the error from reading the file.
 // An invalid policy still takes an index, so that each file has its own path.
-func (d *document) readPolicy(parser *configfile.Parser, file string, data []byte, err error) {
+func (d *document) readPolicy(file string, data []byte, err error) {
 	s := root.fields["policies"].elem
-	tree, syntax := parser.Parse(file, data)
+	tree, syntax := configfile.ParseWithin(d.room, file, data)
 	nested := tree.Get("policies") != nil
 	if strings.EqualFold(filepath.Ext(file), ".toml") && len(tree.Children) > 0 && !nested && !hasSetting(&tree, s) {
 		// Other tools may keep their TOML files in the same directory.
@@ -59,8 +64,12 @@ func (d *document) readPolicy(parser *configfile.Parser, file string, data []byt
 	d.roots[path] = &sourceFile{file: file, data: data, tree: tree}
 	var p Policy
 	switch {
+	case errors.As(err, new(tooLargeError)):
+		d.stop(0, path, err.Error())
 	case err != nil:
 		d.fault(0, path, "%v", err)
+	case syntax != nil && syntax.TooLarge:
+		d.stop(syntax.Line, path, syntax.Detail)
 	case syntax != nil:
 		d.fault(syntax.Line, path, "%s", syntax.Detail)
 	case tree.Kind == configfile.Null:
@@ -73,5 +82,8 @@ func (d *document) readPolicy(parser *configfile.Parser, file string, data []byt
 		d.decode(&tree, s, path, reflect.ValueOf(&p).Elem())
 		d.settle()
 	}
-	d.config.Policies = append(d.config.Policies, p)
+	isFull := len(d.config.Policies) == cap(d.config.Policies)
+	if !isFull || d.hasRoom(&tree, path, 2*int64(len(d.config.Policies))*int64(reflect.TypeOf(p).Size())) {
+		d.config.Policies = append(d.config.Policies, p)
+	}
 }

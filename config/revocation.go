@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // pinnedAccess holds which calls needed a token before a failed reload changed the tokens.
@@ -21,7 +23,7 @@ func (w *Watch) WithTokens(current *Config) *Config {
 	h.pinned = &pinnedAccess{current.HTTP.ChecksNeedToken(), current.HTTP.HasTokens()}
 	read, _ := loadConsistently(func(f *files) {
 		f.pipes = w.pipes
-		f.parser = reloadParser()
+		f.room = resources.ReloadRoom()
 		now, complete := w.readTokens(f, current)
 		h.AuthTokens = now.shortForm(authTokensPath, now.HTTP.AuthTokens, current.HTTP.AuthTokens)
 		h.CheckTokens = now.shortForm(checkTokensPath, now.HTTP.CheckTokens, current.HTTP.CheckTokens)
@@ -50,7 +52,7 @@ func (h *HTTP) SameTokens(other *HTTP) bool {
 func (w *Watch) readTokens(f *files, current *Config) (v *validator, complete bool) {
 	data, _ := w.readFile(f) // like an empty file, a missing one says nothing about tokens
 	decode := func(text []byte) *document {
-		d := parseDocument(new(reloadParser()), w.source.File, text)
+		d := parseDocument(f.room, w.source.File, text)
 		d.decodeFile(newExpander(w.source))
 		return d
 	}
@@ -59,7 +61,7 @@ func (w *Watch) readTokens(f *files, current *Config) (v *validator, complete bo
 	if !parsed {
 		d = decode(httpSection.Find(data))
 	}
-	if d.hasStopped() { // the tokens that it has not reached would seem to be revoked
+	if d.hasStopped { // the tokens that it has not reached would seem to be revoked
 		d = decode(nil)
 	}
 	env, _ := readEnv(d.env.vars, f) // origins marks the values that have an error

@@ -1,6 +1,9 @@
 package config
 
-import "github.com/murmurate/murmurate/internal/configfile"
+import (
+	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/internal/resources"
+)
 
 // sourceFile is the configuration file, or a file of policies_dir.
 type sourceFile struct {
@@ -12,14 +15,17 @@ type sourceFile struct {
 	whole  *configfile.Node
 }
 
-// treeWithOverrides returns the complete tree, and parses the file again if necessary.
-func (s *sourceFile) treeWithOverrides() *configfile.Node {
+// treeWithOverrides returns the complete tree, and parses the file again if necessary. If there is
+// no room for that, it returns the pruned tree, so an error has the line of the list instead of its own.
+func (s *sourceFile) treeWithOverrides(room *resources.Room) *configfile.Node {
 	if !s.pruned {
 		return &s.tree
 	}
 	if s.whole == nil {
-		tree, _ := configfile.Parse(s.file, s.data) // it has been parsed before
-		s.whole = &tree
+		s.whole = &s.tree
+		if tree, err := configfile.ParseWithin(room, s.file, s.data); err == nil {
+			s.whole = &tree
+		}
 	}
 	return s.whole
 }

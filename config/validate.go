@@ -57,12 +57,15 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 
 // policySet reports the errors in the policies, and returns them compiled if that is possible.
 func (v *validator) policySet() *policy.Set {
-	if hasErrors := len(v.doc.faults)+len(v.problems) > 0; hasErrors && v.doc.isTight {
+	if room := v.doc.room; room != nil && !room.Has(v.doc.compiledBytes()) {
+		if hasErrors := len(v.doc.faults)+len(v.problems) > 0; !hasErrors {
+			v.report("policies", "%s", room.Refusal())
+		}
 		return nil
 	}
 	set, faults := v.policies(v.origin)
 	for _, f := range faults {
-		if !v.unsound(f.Field) {
+		if !v.unsound(f.Field) && len(v.problems) <= maxFaults {
 			v.problems = append(v.problems, problem{f.Field, f.Detail, f.Other})
 		}
 	}

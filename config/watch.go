@@ -2,7 +2,6 @@ package config
 
 import (
 	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/configfile"
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
@@ -47,7 +46,7 @@ func (w *Watch) Load() (*Config, error) { return w.Reload(nil) }
 // Reload is Load for a node that runs with current. It also returns an error if
 // all policies are gone, or if an omitted setting would remove the tokens,
 // http.inline_limits: false or http.tls.client_ca. Only an explicit value, such
-// as check_tokens: [], removes those. Files that could not be loaded within the
+// as check_tokens: [], removes those. Files that do not fit in what is left of the
 // runtime's memory limit are errors too. With a nil current it is the same as Load.
 func (w *Watch) Reload(current *Config) (c *Config, err error) {
 	w.loaded, w.polled = loadConsistently(func(f *files) { c, err = w.load(f, current) })
@@ -76,7 +75,7 @@ func loadConsistently(load func(f *files)) (loaded, now *files) {
 func (w *Watch) load(f *files, current *Config) (*Config, error) {
 	f.pipes = w.pipes
 	if current != nil { // a start has no counters to lose, and must go on working with any file
-		f.parser = reloadParser()
+		f.room = resources.ReloadRoom()
 	}
 	c, err := w.loadThrough(f, current)
 	if err == nil {
@@ -87,17 +86,12 @@ func (w *Watch) load(f *files, current *Config) (*Config, error) {
 	return c, err
 }
 
-// reloadParser returns a parser that refuses what would exceed the memory limit of a running node.
-func reloadParser() configfile.Parser {
-	return configfile.Parser{Memory: resources.MemoryLimit().ForReload()}
-}
-
 func (w *Watch) loadThrough(f *files, current *Config) (*Config, error) {
 	data, err := w.readFile(f)
 	if err != nil {
 		return nil, &Faults{List: []Fault{{File: w.source.File, Detail: err.Error()}}}
 	}
-	d := parseDocument(&f.parser, w.source.File, data)
+	d := parseDocument(f.room, w.source.File, data)
 	d.forOutline = w.forOutline
 	next, err := load(d, w.source, f)
 	if err == nil && current != nil {

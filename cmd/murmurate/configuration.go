@@ -256,7 +256,7 @@ as X-Api-Key. The output is a valid file once you restore the hidden values.`,
 			if err := sh.completeSource(cmd, &source, args); err != nil {
 				return err
 			}
-			limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
+			limitMemory() // the default of limiter.max_keys follows it
 			cfg, err := config.Load(source)
 			if err != nil {
 				return err

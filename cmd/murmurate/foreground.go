@@ -35,11 +35,15 @@ type foreground struct {
 	hangups <-chan os.Signal // to reload
 	log     *slog.Logger     // nil until the configuration has been loaded
 	private bool             // prints only its URL
+
+	// logMemoryLimit is the result of limitMemory, for when there is a log.
+	logMemoryLimit func(*slog.Logger)
 }
 
 // serve runs a server until it fails, a signal arrives or ctx ends.
 func (fg *foreground) serve(ctx context.Context, o server.Options) error {
-	limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
+	fg.logMemoryLimit = limitMemory() // the default of limiter.max_keys follows it
+	leaveRoomForProgram()
 	o.LogOutput = fg.stderr
 	o.Profiler = profiler()
 	o.OnLoad = fg.loaded
@@ -111,7 +115,7 @@ func (fg *foreground) loaded(_ *config.Config, log *slog.Logger) {
 	if fg.log == nil {
 		fg.log = log
 		runtime.GC() // let the node reuse the memory in which a large file was parsed
-		limitMemory(log)
+		fg.logMemoryLimit(log)
 		if fg.getenv("GOGC") == "" {
 			paceCollector()
 		}

@@ -33,7 +33,7 @@ func TestLimitMemory(t *testing.T) {
 		}
 		debug.SetMemoryLimit(own)
 		var log strings.Builder
-		limitMemory(slog.New(slog.NewTextHandler(&log, nil)), memlimit.WithProvider(c.provider))
+		limitMemory(memlimit.WithProvider(c.provider))(slog.New(slog.NewTextHandler(&log, nil)))
 		if got := debug.SetMemoryLimit(-1); got != c.want || !strings.Contains(log.String(), c.log) || (c.log == "" && log.Len() > 0) {
 			t.Errorf("%s: the limit is %d, want %d, and the log says %q", name, got, c.want, log.String())
 		}

@@ -8,6 +8,6 @@
 // a key that a YAML or JSON map repeats.
 //
 // A tree takes many times the size of its text, even if the text is a log that
-// was appended by mistake. A [Parser] with a memory limit refuses such a file
-// before it has built the tree.
+// was appended by mistake. [ParseWithin] watches the memory while the tree grows,
+// and gives up before the process exceeds its limit.
 package configfile

@@ -9,10 +9,13 @@ import (
 )
 
 // parseJSON parses data that json.Valid accepts, which also bounds its depth.
-func parseJSON(data []byte) (Node, *Error) {
-	r := jsonReader{decoder: json.NewDecoder(bytes.NewReader(data)), lines: lineCounter{data: data}}
+func (p *parser) parseJSON(data []byte) (Node, *Error) {
+	r := jsonReader{parser: p, decoder: json.NewDecoder(bytes.NewReader(data)), lines: lineCounter{data: data}}
 	r.decoder.UseNumber()
 	n, err := r.value()
+	if tooLarge, ok := errors.AsType[*Error](err); ok {
+		return Node{}, tooLarge
+	}
 	if err != nil {
 		return Node{}, errorf(int(n.Line), "invalid JSON: %v", err)
 	}
@@ -30,6 +33,7 @@ func jsonError(data []byte) *Error {
 }
 
 type jsonReader struct {
+	parser  *parser
 	decoder *json.Decoder
 	lines   lineCounter
 	stack   []Node // the children of the open lists and maps
@@ -71,7 +75,13 @@ func (r *jsonReader) children(of Kind) ([]Node, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := r.parser.needRoom(int(child.Line), growthOf(r.stack)); err != nil {
+			return nil, err
+		}
 		r.stack = append(r.stack, child)
+	}
+	if err := r.parser.needRoom(int(r.lines.at(0)), len(r.stack)-start); err != nil {
+		return nil, err
 	}
 	children := slices.Clone(r.stack[start:])
 	r.stack = r.stack[:start]

@@ -6,15 +6,17 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // parseBatched and parseYAML have no memory limit.
 func parseBatched(data []byte, size int) (n Node, ok bool) {
-	n, err := new(Parser).parseBatched(data, size)
+	n, err := new(parser).parseBatched(data, size)
 	return n, err == nil
 }
 
-func parseYAML(data []byte) (Node, *Error) { return new(Parser).parseYAML(data) }
+func parseYAML(data []byte) (Node, *Error) { return new(parser).parseYAML(data) }
 
 func TestBatchesMeanWhatTheWholeFileMeans(t *testing.T) {
 	t.Parallel()
@@ -47,12 +49,10 @@ func TestBatchesMeanWhatTheWholeFileMeans(t *testing.T) {
 	}
 }
 
-func TestMemoryLimit(t *testing.T) {
-	t.Parallel()
+func TestMemoryLimit(t *testing.T) { //nolint:paralleltest // measures the memory of the process
 	const (
-		memory   = 4 << 20 // for 21,000 values, or a tree of the library with 11,000 nodes
 		item     = "- {key: k, limits: [{algorithm: a, rate: 1/s}]}\n"
-		tooLarge = "too large to reload within the memory limit of 4 MiB"
+		tooLarge = "too large to reload within the memory limit of 1 MiB"
 	)
 	repeat := strings.Repeat
 	for name, c := range map[string]struct{ text, want string }{
@@ -61,32 +61,27 @@ func TestMemoryLimit(t *testing.T) {
 		"placeholders in brackets": {"a: [${A}]\nb:\n" + repeat(item, 3000) + "- [${B}]\n", ""},
 		"comments":                 {repeat("# a, b, c: [d]\n", 20_000) + "a: 1\n", ""},
 		"indented JSON":            {"[" + repeat("{\n \"a\": [\n  {\n   \"b\": 1\n  }\n ]\n},\n", 5000) + "1]", ""},
-		"a syntax error at last":   {repeat(item, 3000) + "- a: b: c\n", "line 3001: invalid YAML: mapping values"},
-		"a syntax error at first":  {"a: b: c\n" + repeat("{d: e}\n", 9000), "line 1: invalid YAML: mapping values"},
-		"too many items":           {repeat("- a\n", 30_000), "line 20972: " + tooLarge},
-		"too many for the library": {"a: [" + repeat("b, ", 18_000) + "c]", "line 1: " + tooLarge},
-		"too much JSON":            {"[" + repeat("1,", 30_000) + "1]", "line 1: " + tooLarge},
-		"too much TOML":            {"a = [" + repeat("1,", 30_000) + "1]", "line 1: " + tooLarge},
+		"many TOML tables":         {repeat("[[a]]\nb = [1, 2, 3]\n", 8000), ""},
+		"a syntax error at last":   {repeat(item, 8000) + "- a: b: c\n", "line 8001: invalid YAML: mapping values"},
+		"a syntax error at first":  {"a: b: c\n" + repeat("{d: e}\n", 90_000), "line 1: invalid YAML: mapping values"},
+		"too many items":           {repeat("- a\n", 250_000), tooLarge},
+		"too many for the library": {"a: [" + repeat("b, ", 120_000) + "c]", tooLarge},
+		"too many merges":          {"- &a {" + repeat("b: 1, ", 1000) + "}\n" + repeat("- <<: *a\n", 240) + "#" + repeat("c", 100_000), tooLarge},
+		"too long a comment":       {"# " + repeat("a", 5<<20), tooLarge},
+		"too much JSON":            {"[" + repeat("1,", 250_000) + "1]", tooLarge},
+		"too long a TOML array":    {"a = [" + repeat("1,", 250_000) + "1]", tooLarge},
+		"too many TOML tables":     {repeat("[[a]]\n", 250_000), tooLarge},
 	} {
-		got, err := (&Parser{Memory: memory}).Parse("file", []byte(c.text))
+		data := []byte(c.text)
+		got, err := ParseWithin(resources.NewRoom(1<<20), "file", data) // which has only the least room
 		if c.want != "" {
-			if !strings.HasPrefix(fmt.Sprint(err), c.want) {
+			if !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("%s: got %v, want %s", name, err, c.want)
 			}
 			continue
 		}
-		if want, _ := Parse("file", []byte(c.text)); err != nil || !reflect.DeepEqual(got, want) {
+		if want, _ := Parse("file", data); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the limit has changed the result: %v", name, err)
-		}
-	}
-}
-
-func TestFilesShareTheMemory(t *testing.T) {
-	t.Parallel()
-	p := Parser{Memory: 1000 * valueBytes}
-	for i, fits := range []bool{true, true, false} {
-		if _, err := p.Parse("file", []byte(strings.Repeat("- a\n", 400))); (err == nil) != fits {
-			t.Errorf("file %d: %v", i, err)
 		}
 	}
 }

@@ -47,6 +47,8 @@ func (n *Node) Get(key string) *Node {
 type Error struct {
 	Line   int // 0 if unknown
 	Detail string
+	// TooLarge reports that the file does not fit in the memory. It may be valid.
+	TooLarge bool
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Detail) }

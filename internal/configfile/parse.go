@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 var (
@@ -15,32 +17,25 @@ var (
 	jsonStart = regexp.MustCompile(`^\s*\{\s*"`)
 )
 
-// Parser parses the files of one configuration. The zero value has no memory limit.
-type Parser struct {
-	// Memory is the limit of the process in bytes, or 0. Files that could not be loaded within it are errors.
-	Memory int64
-
-	values int64 // in the files so far
-}
-
-// Parse is [Parser.Parse] without a memory limit.
-func Parse(name string, data []byte) (Node, *Error) { return new(Parser).Parse(name, data) }
-
 // Parse returns the content of a file; an empty file is Null.
 //
 // The content decides the format, since a pipe has no extension and a file
 // named .json may rely on YAML's comments. The name only selects which
 // format's syntax error to report.
-func (p *Parser) Parse(name string, data []byte) (Node, *Error) {
-	data, err := DecodeText(data)
-	if err == nil {
-		err = p.takeValues(data)
+func Parse(name string, data []byte) (Node, *Error) { return ParseWithin(nil, name, data) }
+
+// ParseWithin is like Parse, but a file whose tree does not fit in room is an error.
+func ParseWithin(room *resources.Room, name string, data []byte) (Node, *Error) {
+	p := newParser(room, data)
+	if err := p.needRoom(0, 0); err != nil {
+		return Node{}, err
 	}
+	data, err := DecodeText(data)
 	if err != nil {
 		return Node{}, err
 	}
 	n, err := p.parseText(name, data)
-	if err != nil {
+	if err != nil && !err.TooLarge {
 		err.Detail += pasteHint(data)
 	}
 	return n, err
@@ -60,17 +55,19 @@ func pasteHint(data []byte) string {
 	return ""
 }
 
-func (p *Parser) parseText(name string, data []byte) (Node, *Error) {
+func (p *parser) parseText(name string, data []byte) (Node, *Error) {
 	switch {
 	case json.Valid(data):
-		return parseJSON(data)
+		return p.parseJSON(data)
 	case tomlStart.Match(data):
-		return parseTOML(data)
+		return p.parseTOML(data)
 	}
 	n, err := p.parseYAML(data)
 	switch ext := strings.ToLower(filepath.Ext(name)); {
+	case err != nil && err.TooLarge && !jsonStart.Match(data):
+		return Node{}, err
 	case ext == ".toml" && (err != nil || (n.Kind != Map && n.Kind != Null)):
-		return parseTOML(data)
+		return p.parseTOML(data)
 	case err != nil && (ext == ".json" || jsonStart.Match(data)):
 		return Node{}, jsonError(data)
 	}

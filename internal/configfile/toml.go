@@ -1,10 +1,12 @@
 package configfile
 
 import (
+	"bytes"
 	"errors"
 	"strconv"
 	"strings"
 	"unicode"
+	"unsafe"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
@@ -16,13 +18,14 @@ const maxTOMLKeys = 1000
 
 // parseTOML makes two passes. The library's parser gives positions, but only its
 // decoder enforces the rules about redefined tables.
-func parseTOML(data []byte) (Node, *Error) {
-	r := tomlReader{lines: lineCounter{data: data}}
+func (p *parser) parseTOML(data []byte) (Node, *Error) {
+	p.spare += tomlNodeBytes * mostTOMLNodes(data)
+	r := tomlReader{parser: p, lines: lineCounter{data: data}, err: p.needRoom(0, 0)}
 	root := Node{Kind: Map, Line: 1}
 	table := &root
-	var p unstable.Parser
-	for p.Reset(data); r.err == nil && p.NextExpression(); {
-		if e := p.Expression(); e.Kind == unstable.KeyValue {
+	var library unstable.Parser
+	for library.Reset(data); r.err == nil && library.NextExpression(); {
+		if e := library.Expression(); e.Kind == unstable.KeyValue {
 			r.assign(table, e)
 		} else {
 			table = r.open(&root, e)
@@ -35,6 +38,31 @@ func parseTOML(data []byte) (Node, *Error) {
 		return Node{}, tomlError(err, data)
 	}
 	return root, nil
+}
+
+// tomlNodeBytes is what the library takes for a key or a value, in a slice that it copies as that grows.
+const tomlNodeBytes = 3 * int64(unsafe.Sizeof(unstable.Node{}))
+
+// mostTOMLNodes returns a bound for the keys and values of the longest assignment, which the library
+// parses in one step. It counts all that stands between two [[headers]].
+func mostTOMLNodes(data []byte) (most int64) {
+	var nodes int64
+	for line := range bytes.Lines(data) {
+		name, isHeader := bytes.CutPrefix(bytes.TrimSpace(line), []byte("[["))
+		if isHeader && len(name) > 0 && unicode.IsLetter(rune(name[0])) {
+			nodes = 0
+		}
+		for _, c := range line {
+			switch c {
+			case '=':
+				nodes += 3 // the pair, its key and its value
+			case ',', '.', '[':
+				nodes++
+			}
+		}
+		most = max(most, nodes)
+	}
+	return most
 }
 
 func tomlError(err error, data []byte) *Error {
@@ -72,8 +100,21 @@ func hasUnquotedText(data []byte, line int) bool {
 }
 
 type tomlReader struct {
-	lines lineCounter
-	err   *Error
+	parser *parser
+	lines  lineCounter
+	err    *Error
+}
+
+// add appends child to the children of n, and returns the result. After an error, that is not a part of n.
+func (r *tomlReader) add(n *Node, child Node) *Node {
+	if r.err == nil {
+		r.err = r.parser.needRoom(int(child.Line), growthOf(n.Children))
+	}
+	if r.err != nil {
+		return new(Node)
+	}
+	n.Children = append(n.Children, child)
+	return &n.Children[len(n.Children)-1]
 }
 
 // entry returns the node at a dotted key below table. It adds those that are
@@ -87,8 +128,7 @@ func (r *tomlReader) entry(table *Node, keys unstable.Iterator) *Node {
 		line := r.lines.at(int(keys.Node().Raw.Offset))
 		next := table.Get(string(key))
 		if next == nil {
-			table.Children = append(table.Children, Node{Key: string(key), Kind: Map, Line: line})
-			next = &table.Children[len(table.Children)-1]
+			next = r.add(table, Node{Key: string(key), Kind: Map, Line: line})
 		}
 		if len(table.Children) > maxTOMLKeys {
 			r.err = errorf(int(line), "this table has more than %d keys: write a list as an array of tables, [[name]]", maxTOMLKeys)
@@ -105,8 +145,7 @@ func (r *tomlReader) open(root *Node, header *unstable.Node) *Node {
 		return n
 	}
 	n.Kind = List
-	n.Children = append(n.Children, Node{Kind: Map, Line: r.lines.at(0)})
-	return &n.Children[len(n.Children)-1]
+	return r.add(n, Node{Kind: Map, Line: r.lines.at(0)})
 }
 
 func (r *tomlReader) assign(table *Node, pair *unstable.Node) {
@@ -122,8 +161,8 @@ func (r *tomlReader) value(v *unstable.Node) Node {
 	switch v.Kind {
 	case unstable.Array:
 		n.Kind = List
-		for elements := v.Children(); elements.Next(); {
-			n.Children = append(n.Children, r.value(elements.Node()))
+		for elements := v.Children(); r.err == nil && elements.Next(); {
+			r.add(&n, r.value(elements.Node()))
 		}
 	case unstable.InlineTable:
 		n.Kind = Map

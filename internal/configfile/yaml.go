@@ -24,7 +24,7 @@ var (
 	version12 = regexp.MustCompile(`^((?:\s|#[^\n]*\n)*%YAML 1\.)2`)
 )
 
-func (p *Parser) parseYAML(data []byte) (Node, *Error) {
+func (p *parser) parseYAML(data []byte) (Node, *Error) {
 	if err := checkCharacters(data); err != nil {
 		return Node{}, err
 	}
@@ -32,22 +32,23 @@ func (p *Parser) parseYAML(data []byte) (Node, *Error) {
 		data = version12.ReplaceAll(data, []byte("${1}1"))
 	}
 	n, err := p.parseBatched(data, batchBytes)
-	if err == nil {
-		return n, nil
+	if err == nil || err.TooLarge {
+		return n, err
 	}
 
-	// A wrong cut can cause an error, so the whole file has the last word. But its tree would be built
+	// A wrong cut can cause an error, so the whole file has the last word. But its tree is built
 	// up to a real error, and that may be too much for the memory.
-	if err != errNotBatched && p.libraryRoom(data) < len(data) {
+	n, ofWhole := p.parseWith(p.newConverter(len(data)), data)
+	if ofWhole != nil && ofWhole.TooLarge && err != errNotBatched {
 		return Node{}, err
 	}
-	return p.parseWith(newConverter(len(data)), data)
+	return n, ofWhole
 }
 
 // parseWith has the library parse text, and c convert the result.
-func (p *Parser) parseWith(c *converter, text []byte) (Node, *Error) {
+func (p *parser) parseWith(c *converter, text []byte) (Node, *Error) {
 	document, err := p.yamlDocument(text)
-	if err != nil && placeholder.Match(text) && !bytes.ContainsAny(text, openBrace+closeBrace) {
+	if err != nil && !err.TooLarge && placeholder.Match(text) && !bytes.ContainsAny(text, openBrace+closeBrace) {
 		c.masked = true
 		document, err = p.yamlDocument(placeholder.ReplaceAll(text, []byte("$$"+openBrace+"${1}"+closeBrace)))
 	}
@@ -78,16 +79,15 @@ func forbiddenInYAML(r rune) bool {
 }
 
 // yamlDocument returns the only document of data that is not empty, or nil.
-func (p *Parser) yamlDocument(data []byte) (*yaml.Node, *Error) {
-	room := p.libraryRoom(data)
-	text := &cutReader{rest: data[:room], isCut: room < len(data)}
+func (p *parser) yamlDocument(data []byte) (*yaml.Node, *Error) {
+	text := &Reader{parser: p, text: data}
 	decoder := yaml.NewDecoder(text)
 	var found *yaml.Node
 	for {
 		var next yaml.Node
 		switch err := decoder.Decode(&next); {
-		case text.reachedCut:
-			return nil, p.tooLarge(lineAt(data, room))
+		case text.Refusal != nil:
+			return nil, text.Refusal
 		case errors.Is(err, io.EOF):
 			return found, nil
 		case err != nil:
@@ -101,26 +101,6 @@ func (p *Parser) yamlDocument(data []byte) (*yaml.Node, *Error) {
 	}
 }
 
-// cutReader gives the library the part of a text for which there is room. So a syntax error in that part is still found.
-type cutReader struct {
-	rest              []byte
-	isCut, reachedCut bool
-}
-
-func (r *cutReader) Read(p []byte) (int, error) {
-	switch {
-	case len(r.rest) > 0:
-		n := copy(p, r.rest)
-		r.rest = r.rest[n:]
-		return n, nil
-	case r.isCut:
-		r.reachedCut = true
-		return 0, io.ErrUnexpectedEOF
-	default:
-		return 0, io.EOF
-	}
-}
-
 var (
 	errorParts = regexp.MustCompile(`^(?:yaml: )?(?:line ([0-9]+): )?(.*)$`)
 	// The library counts the lines of its parser's errors from 0, and leaves
@@ -129,7 +109,6 @@ var (
 		`^found (undefined tag handle|duplicate %(YAML|TAG) directive|incompatible YAML document)`)
 	onLine1       = regexp.MustCompile(`^(mapping values|block|found|could not find|did not find) `)
 	unknownAnchor = regexp.MustCompile(`^unknown anchor '(.*)' referenced$`)
-	aliasForm     = regexp.MustCompile(`\*[\w-]+`)
 )
 
 // ExplainYAML adds the right line and a hint to a syntax error that the YAML
@@ -155,11 +134,9 @@ func yamlError(data []byte, err error) *Error {
 	}
 	switch anchor := unknownAnchor.FindStringSubmatch(detail); {
 	case anchor != nil:
-		for _, at := range aliasForm.FindAllIndex(data, -1) {
-			if string(data[at[0]+1:at[1]]) == anchor[1] {
-				line = lineAt(data, at[0])
-				break
-			}
+		alias := regexp.MustCompile(`\*` + regexp.QuoteMeta(anchor[1]) + `([^\w-]|$)`)
+		if at := alias.FindIndex(data); at != nil {
+			line = lineAt(data, at[0])
 		}
 		detail += " (define an anchor before its first use)"
 	case strings.Contains(detail, "cannot start any token"):

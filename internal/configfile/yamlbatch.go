@@ -25,22 +25,25 @@ var errNotBatched = &Error{Detail: "the file cannot be parsed in batches"}
 
 // parseBatched parses data in batches of about size bytes. After an error, parsing
 // data as a whole may still succeed.
-func (p *Parser) parseBatched(data []byte, size int) (Node, *Error) {
+func (p *parser) parseBatched(data []byte, size int) (Node, *Error) {
 	if len(data) <= size || !splittable(data) {
 		return Node{}, errNotBatched
 	}
-	c := newConverter(len(data))
+	c := p.newConverter(len(data))
 	c.batches = make(map[int]subtree)
 	var remainder []byte
 	for line := 1; len(data) > 0; {
 		text, indent := nextBatch(data, size)
 		breaks := bytes.Count(text, newline)
-		if batch, ok := p.parseBatch(text, indent, line); ok {
+		switch batch, err := p.parseBatch(text, indent, line); {
+		case err == nil:
 			c.batches[line] = batch
 			remainder = append(remainder, text[:indent]...)
 			remainder = append(remainder, markers[batch.node.Kind]...)
 			remainder = append(remainder, bytes.Repeat(newline, breaks)...)
-		} else {
+		case err.TooLarge:
+			return Node{}, &Error{Line: line, Detail: err.Detail, TooLarge: true}
+		default:
 			remainder = append(remainder, text...)
 		}
 		data = data[len(text):]
@@ -130,16 +133,22 @@ const indicators = "-.?:,[]{}#&*!|>%<\t"
 
 // parseBatch parses a result of nextBatch, which begins on the given line. It declines
 // elements with anchors, aliases or merges, which depend on the rest of the file.
-func (p *Parser) parseBatch(text []byte, indent, line int) (_ subtree, ok bool) {
+func (p *parser) parseBatch(text []byte, indent, line int) (subtree, *Error) {
 	if indent < 0 {
-		return subtree{}, false
+		return subtree{}, errNotBatched
 	}
-	own := newConverter(len(text))
+	own := p.newConverter(len(text))
 	own.linesBefore = line - 1
 	n, err := p.parseWith(own, text)
+	if err != nil {
+		return subtree{}, err
+	}
 	isCollection := n.Kind == List || n.Kind == Map
 	mayMerge := n.Kind == Map && own.hasMerged
-	return subtree{n, own.values}, err == nil && isCollection && len(own.anchors) == 0 && !mayMerge
+	if !isCollection || len(own.anchors) > 0 || mayMerge {
+		return subtree{}, errNotBatched
+	}
+	return subtree{n, own.values}, nil
 }
 
 // batchAt returns the batch for which an item or a key of parent stands, if it is a marker.

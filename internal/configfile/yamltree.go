@@ -20,6 +20,7 @@ var standardTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!
 // converter turns the library's tree into Nodes and resolves aliases and merges.
 // It takes that tree apart as it goes.
 type converter struct {
+	parser      *parser
 	anchors     map[*yaml.Node]subtree
 	values      int // converted so far, counting each alias in full
 	maxValues   int
@@ -35,8 +36,8 @@ type subtree struct {
 	values int
 }
 
-func newConverter(fileSize int) *converter {
-	return &converter{anchors: make(map[*yaml.Node]subtree), maxValues: fileSize + extraValues}
+func (p *parser) newConverter(fileSize int) *converter {
+	return &converter{parser: p, anchors: make(map[*yaml.Node]subtree), maxValues: fileSize + extraValues}
 }
 
 func (c *converter) convert(y *yaml.Node, depth int) (n Node, err *Error) {
@@ -81,7 +82,11 @@ func (c *converter) alias(y *yaml.Node) (Node, *Error) {
 }
 
 func (c *converter) sequence(y *yaml.Node, depth int) (Node, *Error) {
-	n := Node{Kind: List, Children: make([]Node, 0, len(y.Content)+c.batchedElements(y))}
+	length := len(y.Content) + c.batchedElements(y)
+	if err := c.parser.needRoom(y.Line, length); err != nil {
+		return Node{}, err
+	}
+	n := Node{Kind: List, Children: make([]Node, 0, length)}
 	for i := range y.Content {
 		if items, ok := c.takeBatch(y, y.Content[i]); ok {
 			n.Children = append(n.Children, items...)
@@ -99,7 +104,11 @@ func (c *converter) sequence(y *yaml.Node, depth int) (Node, *Error) {
 }
 
 func (c *converter) mapping(y *yaml.Node, depth int) (Node, *Error) {
-	n := Node{Kind: Map, Children: make([]Node, 0, len(y.Content)/2+c.batchedElements(y))}
+	length := len(y.Content)/2 + c.batchedElements(y)
+	if err := c.parser.needRoom(y.Line, length); err != nil {
+		return Node{}, err
+	}
+	n := Node{Kind: Map, Children: make([]Node, 0, length)}
 	var merged []Node
 	for i := 0; i+1 < len(y.Content); i += 2 {
 		if entries, ok := c.takeBatch(y, y.Content[i]); ok {
@@ -130,11 +139,11 @@ func (c *converter) mapping(y *yaml.Node, depth int) (Node, *Error) {
 		y.Content[i+1] = nil
 	}
 	c.hasMerged = c.hasMerged || len(merged) > 0
-	return merge(n, merged)
+	return c.merge(n, merged)
 }
 
 // merge adds to n the entries of sources that it lacks. Earlier sources win.
-func merge(n Node, sources []Node) (Node, *Error) {
+func (c *converter) merge(n Node, sources []Node) (Node, *Error) {
 	if len(sources) == 0 {
 		return n, nil
 	}
@@ -143,6 +152,10 @@ func merge(n Node, sources []Node) (Node, *Error) {
 	for _, source := range sources {
 		if source.Kind != Map {
 			return n, errorf(int(source.Line), "<< merges a map or a list of maps: write <<: *name or <<: [*a, *b]")
+		}
+		// The entries are copied, into a slice that grows, and their keys are noted.
+		if err := c.parser.needRoom(int(source.Line), 3*(len(n.Children)+len(source.Children))); err != nil {
+			return n, err
 		}
 		// A key that one source repeats is added twice, for the caller to report.
 		for ; noted < len(n.Children); noted++ {

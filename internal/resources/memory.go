@@ -2,7 +2,6 @@ package resources
 
 import (
 	"math"
-	"runtime/debug"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -21,16 +20,10 @@ const (
 	bytesPerDurableKey = 600
 	// minTableBytes keeps a node usable under a limit that is too low.
 	minTableBytes = 3 << 20
-	// minReloadBytes does the same for reloads.
-	minReloadBytes = 48 << 20
 )
 
 // Memory is a memory limit in bytes.
 type Memory int64
-
-// MemoryLimit returns the Go runtime's memory limit, which GOMEMLIMIT sets.
-// Without a limit it returns math.MaxInt64.
-func MemoryLimit() Memory { return Memory(debug.SetMemoryLimit(-1)) }
 
 // Keys returns the largest limiter.max_keys that fits. durable says whether the node has a data
 // directory, so that any key may be a durable counter.
@@ -44,14 +37,6 @@ func (m Memory) Keys(durable bool) int64 {
 // DefaultMaxKeys returns the default for limiter.max_keys.
 func (m Memory) DefaultMaxKeys(durable bool) int {
 	return int(min(m.Keys(durable), limiter.DefaultMaxKeys))
-}
-
-// ForReload returns the memory within which the files of a reload must be loaded, or 0 if there is no limit.
-func (m Memory) ForReload() int64 {
-	if m == noLimit {
-		return 0
-	}
-	return max(int64(m), minReloadBytes)
 }
 
 // tableBytes is bounded by the address space too, of which a 32-bit process can count on 2 GiB.

@@ -56,7 +56,7 @@ func (s *service) Load() (apply func(), err error) {
 func (s *service) loadFiles() (*rules.Set, error) {
 	options := s.ruleOptions()
 	if isReload := s.rules.Load() != nil; isReload {
-		options.Memory = resources.MemoryLimit().ForReload()
+		options.Room = resources.ReloadRoom()
 	}
 	set, err := s.files.Load(options)
 	if invalid, ok := errors.AsType[*rules.Error](err); ok {

@@ -77,8 +77,9 @@ func (f *reloader) reload(cause string) error {
 		f.log.Warn(errNoFiles.Error(), "cause", cause)
 		return errNoFiles
 	}
-	next, err := f.watch.Reload(f.inForce)
-	applyRules, rulesErr := f.loadRules() // also after an error, so that this change counts as seen
+	// The rules come first, because the configuration makes sure that the memory left is enough to apply it.
+	applyRules, rulesErr := f.loadRules()
+	next, err := f.watch.Reload(f.inForce) // also after an error, so that this change counts as seen
 	var diff configdiff.Diff
 	err = cmp.Or(err, rulesErr)
 	if err == nil {

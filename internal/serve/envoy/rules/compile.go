@@ -36,6 +36,7 @@ type compiler struct {
 	domains          map[string]*Domain
 	descriptors      int
 	errors, warnings problems
+	isFull           bool // the memory has no room for more
 
 	// source and domain belong to the config being added.
 	source string
@@ -55,7 +56,16 @@ func (c *compiler) finish() (*Set, error) {
 
 // stopped reports whether more input would only cost time.
 func (c *compiler) stopped() bool {
-	return c.descriptors > maxDescriptors || len(c.errors) == maxProblems
+	return c.descriptors > maxDescriptors || len(c.errors) == maxProblems || c.isFull
+}
+
+// hasRoom reports whether n more bytes fit in the memory. If not, it reports the error.
+func (c *compiler) hasRoom(line int, n int64) bool {
+	if !c.isFull && !c.Room.Has(n) {
+		c.isFull = true
+		c.errorf(line, "%s", c.Room.Refusal())
+	}
+	return !c.isFull
 }
 
 func (c *compiler) errorf(line int, format string, args ...any) {
@@ -85,6 +95,9 @@ func (c *compiler) add(config *Config) {
 // addChildren adds descriptors to parent, whose label and a dot are in prefix.
 func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descriptor, depth int) {
 	if parent.children == nil && len(descriptors) > 0 {
+		if !c.hasRoom(descriptors[0].Line, int64(len(descriptors))*entryBytes) {
+			return
+		}
 		parent.children = make(map[string]*node, len(descriptors))
 	}
 	for i := 0; i < len(descriptors) && !c.stopped(); i++ {
@@ -100,6 +113,8 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 		switch {
 		case c.descriptors > maxDescriptors:
 			c.errorf(d.Line, "there are more than %d descriptors in all: use a key without a value for what they have in common", maxDescriptors)
+			return
+		case !c.hasRoom(d.Line, 0):
 			return
 		case depth > maxDepth:
 			c.errorf(d.Line, "descriptors are nested more than %d levels deep: use fewer levels", maxDepth)

@@ -1,6 +1,9 @@
 package rules
 
-import "github.com/murmurate/murmurate/internal/conceal"
+import (
+	"github.com/murmurate/murmurate/internal/conceal"
+	"github.com/murmurate/murmurate/internal/resources"
+)
 
 // Config is one file or xDS resource as written. [New] checks it.
 type Config struct {
@@ -50,8 +53,8 @@ type Options struct {
 	// HideValues keeps the values of all descriptors out of labels, errors and warnings. Without it,
 	// only credentials are hidden.
 	HideValues bool
-	// Memory, unless it is 0, is the memory limit of the process. A file that cannot be parsed within it is an error.
-	Memory int64
+	// Room, unless it is nil, bounds the memory. Files that do not fit in it are an error.
+	Room *resources.Room
 }
 
 // hidden stands for the value of a descriptor.

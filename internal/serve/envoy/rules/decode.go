@@ -6,12 +6,16 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 
 	"go.yaml.in/yaml/v3"
 )
 
 // The methods in this file assign fields in order, as upstream's decoder does. A repeated field
 // replaces the earlier one, except that rate_limit and metadata add to it. Null resets a field.
+
+// entryBytes is more than an element of a list or map takes by itself.
+const entryBytes = 64
 
 func (p *parser) root(n *yaml.Node, config *Config) {
 	for key, value := range pairs(n) {
@@ -28,13 +32,13 @@ func (p *parser) root(n *yaml.Node, config *Config) {
 }
 
 func (p *parser) descriptors(n *yaml.Node) []Descriptor {
-	if !p.is(yaml.SequenceNode, n, "descriptors", "a list of '- key: ...'") {
+	if !p.is(yaml.SequenceNode, n, "descriptors", "a list of '- key: ...'") || !p.hasRoom(n, unsafe.Sizeof(Descriptor{})) {
 		return nil
 	}
 	list := make([]Descriptor, len(n.Content))
 	for i, item := range n.Content {
 		list[i].Line = item.Line
-		if p.is(yaml.MappingNode, target(item), "a descriptor", "a map") {
+		if p.is(yaml.MappingNode, target(item), "a descriptor", "a map") && p.hasRoom(target(item), entryBytes) {
 			p.descriptor(target(item), &list[i])
 		}
 	}
@@ -120,7 +124,7 @@ func (p *parser) multiplier(key, n *yaml.Node) uint32 {
 }
 
 func (p *parser) replaces(n *yaml.Node) []string {
-	if !p.is(yaml.SequenceNode, n, "replaces", "a list of '- name: ...'") {
+	if !p.is(yaml.SequenceNode, n, "replaces", "a list of '- name: ...'") || !p.hasRoom(n, entryBytes) {
 		return nil
 	}
 	names := make([]string, len(n.Content))
@@ -140,7 +144,7 @@ func (p *parser) replaces(n *yaml.Node) []string {
 }
 
 func (p *parser) metadata(n *yaml.Node, m map[string]any) map[string]any {
-	if !p.is(yaml.MappingNode, n, "metadata", "a map") {
+	if !p.is(yaml.MappingNode, n, "metadata", "a map") || !p.hasRoom(n, entryBytes) {
 		return nil
 	}
 	for key, value := range pairs(n) {
@@ -157,6 +161,9 @@ func (p *parser) metadata(n *yaml.Node, m map[string]any) map[string]any {
 
 // freeForm returns a value inside metadata, with the types of JSON.
 func (p *parser) freeForm(n *yaml.Node) any {
+	if !p.hasRoom(n, entryBytes) {
+		return nil
+	}
 	switch n.Kind {
 	case yaml.MappingNode:
 		m := make(map[string]any)

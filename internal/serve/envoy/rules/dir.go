@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // Limits of a directory with its subdirectories.
@@ -26,9 +28,12 @@ type snapshot struct {
 	errors, warnings problems
 
 	keepData bool
-	entries  int
-	size     int64
-	buffer   []byte // for reading, shared by all files
+	room     *resources.Room
+	// unkept is the first file for which there was no room. Neither it nor later files have their data.
+	unkept  string
+	entries int
+	size    int64
+	buffer  []byte // for reading, shared by all files
 }
 
 type file struct {
@@ -37,10 +42,16 @@ type file struct {
 	data []byte
 }
 
-// readDir reads the rule files below dir, in the order of their paths. Without keepData it
-// keeps only their checksums.
-func readDir(dir string, keepData bool) *snapshot {
-	s := &snapshot{keepData: keepData, buffer: make([]byte, 32<<10)}
+// readFiles reads the rule files below dir, in the order of their paths.
+func readFiles(dir string, room *resources.Room) *snapshot {
+	return (&snapshot{keepData: true, room: room}).readDir(dir)
+}
+
+// readSums is like readFiles, but keeps only the checksums.
+func readSums(dir string) *snapshot { return new(snapshot).readDir(dir) }
+
+func (s *snapshot) readDir(dir string) *snapshot {
+	s.buffer = make([]byte, 32<<10)
 	s.walk(dir)
 	if s.exceeded() {
 		s.errors.addf(dir, 0, "has more than %d files or %d MiB: name a directory that holds only rule files", maxEntries, maxTotal>>20)
@@ -115,6 +126,10 @@ func (s *snapshot) read(path string) error {
 	var data bytes.Buffer
 	sum := sha256.New()
 	var w io.Writer = sum
+	if s.keepData && !s.room.Has(info.Size()) {
+		s.keepData = false
+		s.unkept = path
+	}
 	if s.keepData {
 		data.Grow(int(info.Size()))
 		w = io.MultiWriter(sum, &data)
@@ -137,6 +152,9 @@ func (s *snapshot) compile(o Options) (*Set, error) {
 	if err := s.errors.err(); err != nil {
 		return nil, err
 	}
+	if s.unkept != "" {
+		return nil, &Error{[]Problem{{Source: s.unkept, Detail: s.room.Refusal()}}}
+	}
 	c := newCompiler(o)
 	c.warnings.add(s.warnings...)
 	for _, f := range s.files {
@@ -152,6 +170,7 @@ func (s *snapshot) compile(o Options) (*Set, error) {
 			p.errors[0].Detail += "; if this is not a rule file, move it out of the directory"
 		}
 		c.errors.add(p.errors...)
+		c.isFull = p.isFull
 	}
 	return c.finish()
 }

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,6 +30,20 @@ type parser struct {
 	source           string
 	errors, warnings problems
 	warnedOfMetrics  bool
+	isFull           bool // the memory has no room for more
+}
+
+// hasRoom reports whether the elements of n can be decoded, at the given size each. If not, it reports the error.
+func (p *parser) hasRoom(n *yaml.Node, each uintptr) bool {
+	if !p.isFull && !p.Room.Has(int64(len(n.Content))*int64(each)) {
+		p.refuse(n.Line)
+	}
+	return !p.isFull
+}
+
+func (p *parser) refuse(line int) {
+	p.isFull = true
+	p.errors.addf(p.source, line, "%s", p.Room.Refusal())
 }
 
 func (p *parser) errorf(at *yaml.Node, format string, args ...any) {
@@ -65,24 +78,30 @@ func (p *parser) document(data []byte) *yaml.Node {
 		p.errors.addf(p.source, 0, "%v", errFileTooLarge)
 		return nil
 	}
-	data, invalid := configfile.DecodeText(data)
-	if invalid == nil {
-		invalid = (&configfile.Parser{Memory: p.Memory}).CheckYAML(data)
+	const decodingCopies = 3 // of a file in UTF-16
+	if !p.Room.Has(decodingCopies * int64(len(data))) {
+		p.refuse(0)
+		return nil
 	}
+	data, invalid := configfile.DecodeText(data)
 	if invalid != nil {
 		p.errors.addf(p.source, invalid.Line, "error loading config file: %s", invalid.Detail)
 		return nil
 	}
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	text := configfile.NewReader(p.Room, data)
+	decoder := yaml.NewDecoder(text)
 	var first yaml.Node
-	if err := decoder.Decode(&first); err != nil {
-		if !errors.Is(err, io.EOF) {
-			p.syntaxError(configfile.ExplainYAML(data, err))
-		}
-		return nil
+	switch err := decoder.Decode(&first); {
+	case text.Refusal != nil:
+		p.refuse(text.Refusal.Line)
+	case errors.Is(err, io.EOF):
+	case err != nil:
+		p.syntaxError(configfile.ExplainYAML(data, err))
+	default:
+		p.warnOfMoreDocuments(decoder)
+		return first.Content[0]
 	}
-	p.warnOfMoreDocuments(decoder)
-	return first.Content[0]
+	return nil
 }
 
 func (p *parser) syntaxError(e *configfile.Error) {

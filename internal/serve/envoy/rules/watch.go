@@ -1,5 +1,7 @@
 package rules
 
+import "github.com/murmurate/murmurate/internal/resources"
+
 // Watch loads a directory and tells when its content has changed. Like config.Watch it
 // compares content, so it sees writes, renames and swapped links alike, and it starts no
 // goroutine: its owner calls Changed from time to time. Not for concurrent use.
@@ -25,7 +27,7 @@ const readings = 3
 // It refuses a directory that has lost all its files, which is more often a deployment in
 // progress than a wish to remove every limit.
 func (w *Watch) Load(o Options) (*Set, error) {
-	s := w.readAtRest()
+	s := w.readAtRest(o.Room)
 	if s == nil {
 		return nil, w.refuse("changed each time it was read: try again when the update is complete")
 	}
@@ -42,10 +44,10 @@ func (w *Watch) Load(o Options) (*Set, error) {
 
 // readAtRest reads until a second look finds the same, so that files that are swapped
 // together are of one version. It returns nil if that does not happen.
-func (w *Watch) readAtRest() *snapshot {
+func (w *Watch) readAtRest(room *resources.Room) *snapshot {
 	for range readings {
-		s := readDir(w.dir, true)
-		w.seen = readDir(w.dir, false)
+		s := readFiles(w.dir, room)
+		w.seen = readSums(w.dir)
 		if s.equal(w.seen) {
 			w.loaded = w.seen
 			return s
@@ -62,7 +64,7 @@ func (w *Watch) refuse(detail string) error {
 // Changed reports whether the directory differs from what Load last read, and is the
 // same as at the previous call. A writer that is halfway through is thus given time.
 func (w *Watch) Changed() bool {
-	now := readDir(w.dir, false)
+	now := readSums(w.dir)
 	settled := now.equal(w.seen)
 	w.seen = now
 	return settled && !now.equal(w.loaded)
