@@ -25,7 +25,7 @@ from ._proxies import is_under_uvicorn
 from ._routing import Flatten, application_place, mounts_of, walk
 from ._start import UnsafeNameError, Use, check_start
 from ._tighter import LIMIT_HEADERS
-from ._verdict import Pass, Refusal, with_limits
+from ._verdict import Pass, Refusal, encode_headers, with_limits
 
 Scope = MutableMapping[str, Any]
 Message = MutableMapping[str, Any]
@@ -106,7 +106,7 @@ class ASGIMiddleware:
     def _closing(self, send: Send) -> Send:
         async def wrapped(message: Message) -> None:
             if message["type"].startswith("lifespan.shutdown."):
-                await self._gate.calls().transport.close()
+                await self._gate.calls().close()
             await send(message)
 
         return wrapped
@@ -330,12 +330,8 @@ async def refuse(scope: Scope, send: Send, refusal: Refusal) -> None:
         kind = "websocket.http.response"
         if kind not in (scope.get("extensions") or ()):
             return await send({"type": "websocket.close"})  # the server answers 403
-    await send({"type": f"{kind}.start", "status": refusal.status, "headers": encode_headers(refusal.headers)})
+    await send({"type": f"{kind}.start", "status": refusal.status, "headers": list(refusal.encoded_headers)})
     await send({"type": f"{kind}.body", "body": refusal.body})
-
-
-def encode_headers(headers: Headers) -> list[tuple[bytes, bytes]]:
-    return [(name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]
 
 
 def _decode_headers(lines: Iterable[tuple[bytes, bytes]], omitted: Container[bytes] = ()) -> Headers:

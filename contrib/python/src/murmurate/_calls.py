@@ -14,14 +14,15 @@ from ._batcher import Batcher
 from ._body.buffer import OverBudgetError
 from ._check_limit import decide_locally, follow_node, rate_of, validate_rate
 from ._decision import Decision, parse_decision
+from ._denials import Denials, forget_denials, take_cache_ms
 from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fairness import Contender, Standing
-from ._fields import JSON, encode, positive
+from ._fields import JSON, encode, positive, with_field
 from ._http.request import Requests
 from ._runtime import Runtime
 from ._strictness import Strictness
 from ._tasks import TaskRuntime
-from ._transport import ADMIT, SMALL_CALL_BYTES, Transport, parse_problem
+from ._transport import ADMIT, CHECK, SMALL_CALL_BYTES, Transport, parse_problem
 from ._usage import UsagePage, UsageQuery, encode_query, parse_page
 
 T = TypeVar("T")
@@ -115,15 +116,21 @@ class Calls:
         timeout = options.get("timeout", 2)
         # An overloaded node must answer before the call moves to the next node, which it can after half of the time.
         headers["X-Murmurate-Timeout-Ms"] = f"{timeout * 1000 / 2:.0f}"
+        headers["X-Murmurate-Caches-Denials"] = "1"
         requests = Requests(headers, tls, self._strictness.header_line)
         self.runtime = runtime(requests)
         self.transport = Transport(self.runtime, addresses, timeout, requests, self._strictness, secure=tls is not None)
+        self.denials = Denials(self.transport, timeout)
         self._batcher = Batcher(self.runtime, self.transport) if isinstance(self.runtime, TaskRuntime) else None
         self._retry_checks = options.get("retry_checks", False)
         self.on_error = options.get("on_error")
         self._log_at: dict[str, float] = {}
         self._refunds: set[str] = set()
         self._standings: dict[int, Standing] = {}
+
+    async def close(self) -> None:
+        await self.denials.report(self.runtime.sleep)
+        await self.transport.close()
 
     async def post(self, path: str, call: JSON) -> Decision:
         """Sends a call that is safe to repeat and has no failure mode."""
@@ -136,23 +143,36 @@ class Calls:
         target = "/v1/usage?" + encode_query(policy, key, query, cursor)
         return await self.transport.get(target, parse_page, min_timeout=_PAGE_TIMEOUT)
 
+    async def settle(self, call: JSON) -> Decision:
+        return await self._change("/v1/settle", encode(call), parse_decision)
+
     async def adjust(self, call: JSON) -> Decision:
-        return await self.transport.post("/v1/adjust", encode(with_id(call), signed=True), parse_decision)
+        return await self._change("/v1/adjust", encode(with_id(call), signed=True), parse_decision)
 
     async def reset(self, call: JSON) -> Decision | None:
         def parse(body: JSON) -> Decision | None:
             return None if "all" in body else parse_decision(body)
 
         # A second attempt would clear what was charged after the first.
-        return await self.transport.post("/v1/reset", encode(call), parse, idempotent=False)
+        return await self._change("/v1/reset", encode(call), parse, idempotent=False)
 
     async def erase(self, call: JSON) -> bool:
+        # A report that came after the erasure would put the key back into the history.
+        forget_denials()
+        await self.denials.report(self.runtime.sleep)
         # A second attempt would erase what was charged after the first.
-        return await self.transport.post("/v1/erase", encode(call), lambda body: bool(body["found"]), idempotent=False)
+        return await self._change("/v1/erase", encode(call), lambda body: bool(body["found"]), idempotent=False)
+
+    async def _change(self, path: str, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool = True) -> T:
+        """Sends a call that can make room under a limit, even if it fails."""
+        try:
+            return await self.transport.post(path, body, parse, idempotent=idempotent)
+        finally:
+            forget_denials()
 
     async def settle_priced(self, call: JSON) -> None:
         """Settles the costs that the policies know and have a price for, and logs the others."""
-        decision = await self.post("/v1/settle", {**call, "skip_unpriced": True})
+        decision = await self.settle({**call, "skip_unpriced": True})
         unpriced = decision.raw.get("unpriced")
         if unpriced and self.log_due("unpriced"):
             log.warning("the costs %s were not charged; give them a price or a limit in the policy", unpriced)
@@ -172,12 +192,11 @@ class Calls:
             await self.runtime.sleep(seconds)
             seconds = min(seconds * 2, 2)
 
-    def admit(self, call: JSON, parse: Callable[[JSON], T]) -> Awaitable[T]:
+    def admit(self, body: bytes, parse: Callable[[JSON], T], *, idempotent: bool) -> Awaitable[T]:
         """Decides a request for the middleware, which must pass an UnavailableError to `note_unanswered`."""
-        body = encode(call)
         if self._batcher is None:
-            return self.transport.post(ADMIT, body, parse, idempotent=_repeatable(call), skip_hung=True)
-        return self._batcher.admit(body, parse, idempotent=_repeatable(call))
+            return self.transport.post(ADMIT, body, parse, idempotent=idempotent, skip_hung=True)
+        return self._batcher.admit(body, parse, idempotent=idempotent)
 
     def note_unanswered(
         self, call: JSON, error: UnavailableError, *, mode: str | None, refundable: bool, only_failures: bool
@@ -214,7 +233,7 @@ class Calls:
             if lease := answer.get("lease"):
                 await self.persist("a release", partial(self.release, lease))
             if receipt := answer.get("receipt"):
-                await self.persist("a refund", partial(self.post, "/v1/settle", {"receipt": receipt, "cost": 0}))
+                await self.persist("a refund", partial(self.settle, {"receipt": receipt, "cost": 0}))
 
         try:
             await self.persist("a refund", attempt)
@@ -223,15 +242,26 @@ class Calls:
 
     async def check(self, call: JSON) -> Decision:
         validate_rate(call)
-        decision = await self._decide("/v1/check", self.identify(call))
+        text = encode(call)
+        if copy := self.denials.find(CHECK, text):
+            return parse_decision(copy())
+
+        added_id = self.id_for(call)
+        body = with_field(text, "id", added_id) if added_id else text
+        sent_at = time.monotonic()
+        decision = await self._decide(CHECK, call, body, idempotent=bool(added_id) or is_repeatable(call))
+        cache_ms = take_cache_ms(decision.raw)
+        if cache_ms and call.get("id") is None:
+            self.denials.note(CHECK, text, decision.raw, cache_ms, sent_at, lambda copy: copy)
         self._follow(call, decision)
         return decision
 
     async def acquire(self, call: JSON) -> Decision:
-        return await self._decide("/v1/acquire", with_id(call))
+        call = with_id(call)
+        return await self._decide("/v1/acquire", call, encode(call), idempotent=is_repeatable(call))
 
     async def batch(self, checks: Iterable[JSON]) -> list[Decision | RefusedError]:
-        calls = [self.identify(check) for check in checks]
+        calls = [self._identify(check) for check in checks]
         for call in calls:
             validate_rate(call)
         if not calls:
@@ -244,13 +274,14 @@ class Calls:
             return [parse_problem(item["error"]) if "error" in item else parse_decision(item) for item, _ in items]
 
         body = b'{"checks":[%b]}' % b",".join(map(encode, calls))
-        idempotent = all(map(_repeatable, calls))
+        idempotent = all(map(is_repeatable, calls))
         try:
             results = await self.transport.post("/v1/check/batch", body, parse, idempotent=idempotent, skip_hung=True)
         except UnavailableError as error:
             return [self._fail_in_batch(call, error) for call in calls]
         for call, result in zip(calls, results, strict=True):
             if isinstance(result, Decision):
+                take_cache_ms(result.raw)
                 self._follow(call, result)
         return results
 
@@ -299,15 +330,21 @@ class Calls:
         else:
             await self.runtime.sleep(min(until_turn, _MAX_SLEEP))
 
-    def identify(self, call: JSON) -> JSON:
-        """Adds an id if the check should be repeated. Without its receipt, an estimate could never be settled."""
-        return with_id(call) if (self._retry_checks or call.get("receipt")) and not call.get("peek") else call
+    def id_for(self, call: JSON) -> str | None:
+        """Returns an id to add to a check that should be repeated.
 
-    async def _decide(self, path: str, call: JSON) -> Decision:
+        Without its receipt, an estimate could never be settled.
+        """
+        should_repeat = (self._retry_checks or call.get("receipt")) and not call.get("peek")
+        return uuid.uuid4().hex if should_repeat and call.get("id") is None else None
+
+    def _identify(self, call: JSON) -> JSON:
+        added_id = self.id_for(call)
+        return {**call, "id": added_id} if added_id else call
+
+    async def _decide(self, path: str, call: JSON, body: bytes, *, idempotent: bool) -> Decision:
         try:
-            return await self.transport.post(
-                path, encode(call), parse_decision, idempotent=_repeatable(call), skip_hung=True
-            )
+            return await self.transport.post(path, body, parse_decision, idempotent=idempotent, skip_hung=True)
         except UnavailableError as error:
             return self.fail(call, error)
 
@@ -360,7 +397,7 @@ class Calls:
         return due
 
 
-def _repeatable(call: JSON) -> bool:
+def is_repeatable(call: JSON) -> bool:
     return bool(call.get("id") or call.get("peek"))
 
 

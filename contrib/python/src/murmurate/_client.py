@@ -52,7 +52,7 @@ class Client:
 
     def settle(self, receipt: str, **charge: Unpack[Settlement]) -> Decision:
         """Charges the real costs of a check that was made with `receipt=True`. It is safe to repeat."""
-        return run(self._calls.post("/v1/settle", {"receipt": receipt, **charge}))
+        return run(self._calls.settle({"receipt": receipt, **charge}))
 
     def peek(self, policy: str, key: str | None = None, *, attributes: Attributes | None = None) -> Decision:
         """Reads a key's usage."""

@@ -53,5 +53,5 @@ class Refund:
             self.local.refund()
         if self.receipt:
             runtime = self.calls.runtime
-            settle = partial(self.calls.post, "/v1/settle", {"receipt": self.receipt, "cost": 0})
+            settle = partial(self.calls.settle, {"receipt": self.receipt, "cost": 0})
             await runtime.shield(deliver(self.calls, "a refund", settle))

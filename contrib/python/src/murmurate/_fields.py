@@ -111,6 +111,11 @@ def encode(call: JSON, *, signed: bool = False) -> bytes:
     return _ENCODER.encode(fields).encode()
 
 
+def with_field(text: bytes, name: str, value: object) -> bytes:
+    """Adds a field to an encoded call, which must have another one."""
+    return b'%b,"%b":%b}' % (text[:-1], name.encode(), _ENCODER.encode(value).encode())
+
+
 def valid_entries(charge: JSON) -> dict[str, Any]:
     """Returns the entries of a normalized charge that can be settled."""
     kinds = [kind for kind in ("costs", "amounts") if isinstance(charge.get(kind), Mapping)]

@@ -7,14 +7,15 @@ from typing import Any, Generic, TypeVar, cast
 
 from ._admission import KEY, Admission
 from ._body.buffer import Allowance, BrokenBodyError, OverBudgetError
-from ._calls import Calls, log
+from ._calls import Calls, is_repeatable, log
 from ._client import Client
 from ._decision import UNLIMITED, Decision, Grant
 from ._default import AnyClient, default_client
+from ._denials import take_cache_ms
 from ._disabled import is_disabled
 from ._errors import RefusedError, UnavailableError
 from ._failures import Refund
-from ._fields import JSON
+from ._fields import JSON, encode, with_field
 from ._incoming import Describer, Incoming, describe_body
 from ._keys import address_text, key_text
 from ._limit import Limit
@@ -30,6 +31,7 @@ from ._options import (
     limited_methods,
 )
 from ._private import is_private
+from ._transport import ADMIT
 from ._verdict import NodeHeaders, Pass, Refusal, as_latin1, problem
 from ._warnings import Warnings
 
@@ -135,6 +137,8 @@ class Gate(Generic[R]):
             local = self._local_check(calls, call, incoming, ip, earlier)
             answer = self._decide_without_node(calls, incoming, ip, call, local, where, error)
         else:
+            if isinstance(answer, Refusal):  # the denials before it have taught all that it could
+                return answer
             local = self._local_check(calls, call, incoming, ip, earlier)
             self._learn_from(answer, calls, incoming, local, name, where)
         outcome = answer.outcome
@@ -182,19 +186,30 @@ class Gate(Generic[R]):
             call["receipt"] = True
         return call
 
-    async def _ask(self, calls: Calls, incoming: Incoming, ip: str, call: JSON) -> _Answer:
-        """Sends a call, and again with each withheld part of the request that the node needs."""
-        identified = calls.identify(call)
+    async def _ask(self, calls: Calls, incoming: Incoming, ip: str, call: JSON) -> _Answer | Refusal:
+        """Sends a call, and again with each withheld part of the request that the node needs.
+
+        It returns a Refusal if the call's denial is cached.
+        """
+        added_id = calls.id_for(call)
         extra: dict[str, object] = {"ip": ip} if ip else {"peer": incoming.peer}
         supplied = []
         allowance = None
         try:
             while True:
+                described = {**call, "request": self._describer.describe(incoming) | extra}
+                text = encode(described)
+                cached: Refusal | None = calls.denials.find(ADMIT, text)
+                if cached:
+                    return cached
+
+                body = with_field(text, "id", added_id) if added_id else text
                 sent_at = time.monotonic()
-                described = {**identified, "request": self._describer.describe(incoming) | extra}
-                answer = await calls.admit(described, _parse_answer)
+                answer = await calls.admit(body, _parse_answer, idempotent=bool(added_id) or is_repeatable(call))
                 if isinstance(answer, _Answer):
                     answer.sent_at = sent_at
+                    if isinstance(answer.outcome, Refusal):
+                        _note_denial(calls, call, text, answer.outcome, sent_at)
                     return answer
                 if answer in supplied:
                     detail = "the rate limiter needs a part of the request that this middleware cannot send; upgrade it"
@@ -206,7 +221,7 @@ class Gate(Generic[R]):
                     extra |= await describe_body(incoming, answer, allowance, calls.runtime.sleep)
         except UnavailableError as error:
             calls.note_unanswered(
-                described,
+                {**described, "id": added_id} if added_id else described,
                 error,
                 mode=self._mode_of_limit(calls),
                 refundable="receipt" in call and call.get("id") is None,  # a caller that chose the id may repeat it
@@ -318,6 +333,13 @@ def route_gate(
         raise TypeError('limit: expected a rate, as in limit("5/min"), got None')
     check_names(options, known)
     return Gate(kind, client, cast("MiddlewareOptions[R]", {**options, "limit": rate}))
+
+
+def _note_denial(calls: Calls, call: JSON, text: bytes, refusal: Refusal, sent_at: float) -> None:
+    decision = refusal.raw_decision or {}
+    cache_ms = take_cache_ms(decision)
+    if cache_ms and call.get("id") is None:
+        calls.denials.note(ADMIT, text, decision, cache_ms, sent_at, refusal.cached)
 
 
 def _was_counted(outcome: Grant | Decision | Refusal) -> bool:

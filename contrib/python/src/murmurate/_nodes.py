@@ -33,7 +33,7 @@ class Nodes:
 
     async def close(self) -> None:
         _, calls = self._current
-        await calls.transport.close()
+        await calls.close()
 
     def _connect(self, server: str) -> Calls:
         # The environment's token is for the environment's nodes, so other addresses must never get it.

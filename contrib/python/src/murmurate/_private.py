@@ -12,6 +12,7 @@ from typing import Any, Self
 
 from ._client import Client
 from ._daemon import find_daemon
+from ._denials import forget_denials
 from ._environment import SERVER_VARIABLE, TOKEN_VARIABLE
 from ._errors import MurmurateError
 
@@ -45,7 +46,10 @@ class PrivateNode:
 
     def reset(self) -> None:
         """Clears the counters of every limit and policy."""
-        self._request("DELETE", "/v1/counters/inline")
+        try:
+            self._request("DELETE", "/v1/counters/inline")
+        finally:
+            forget_denials()
         for policy in self._request("GET", "/v1/policies")["policies"]:
             self.client.reset(policy["name"], all=True)
 
@@ -155,6 +159,7 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
 
 
 def _update_environment() -> None:
+    forget_denials()  # a new node may get the port of an earlier one
     wanted = _original
     if _running:
         address = _running[-1].address

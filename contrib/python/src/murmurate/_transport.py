@@ -23,6 +23,7 @@ from ._strictness import Strictness
 
 T = TypeVar("T")
 
+CHECK = "/v1/check"
 ADMIT = "/v1/admit"
 ADMIT_BATCH = "/v1/admit/batch"
 # A node never makes a call of this size wait for memory. With its headers, it fits into 4 KiB.
@@ -51,6 +52,7 @@ class Transport:
         listed = addresses.split(",") if isinstance(addresses, str) else addresses
         urls = [_parse_address(address.strip(), secure) for address in listed]
         self.urls = frozenset(urls)
+        self.requests = requests
         self._endpoints = [Endpoint(url, requests) for url in urls]
         # By process ID, because a forked child lacks its parent's probes and must not use its locks.
         self._nodes: dict[int, list[Health]] = {}
@@ -76,6 +78,19 @@ class Transport:
         """Reads a path with a query. `min_timeout` replaces the client's timeout if that is shorter."""
         deadline = Deadline(max(self._timeout, min_timeout))
         return await self._send(target, None, parse, deadline, [], idempotent=True, skip_hung=False)
+
+    async def tell(self, runtime: Runtime, path: str, body: bytes) -> None:
+        """Sends a call at most once, and ignores the outcome. It learns nothing about the nodes or their policies."""
+        deadline = Deadline(self._timeout)
+        nodes = [node for node in self._in_order() if not node.hung]
+        for node in nodes:
+            share = deadline if node is nodes[-1] else deadline.halfway()
+            try:
+                await node.endpoint.send(runtime, path, body, share, deadline, repeats=False)
+                return
+            except UnavailableError as error:
+                if error.maybe_applied:
+                    return
 
     async def close(self) -> None:
         """Waits for background work, closes the connections and ends the probes."""

@@ -3,10 +3,12 @@
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from http import HTTPStatus
 
 from ._admission import Admission
 from ._decision import Decision, parse_decision
+from ._denials import Copy
 from ._failures import Refund
 from ._fields import JSON
 from ._incoming import Headers
@@ -23,16 +25,34 @@ _REDUCED_CAPACITY = {
 }
 
 
-@dataclass(slots=True)
+@dataclass
 class Refusal:
-    """The response to a request that does not reach the handler."""
+    """The response to a request that does not reach the handler.
+
+    Requests share one that is cached, so nothing may change it, and servers and applications get copies of its lists.
+    """
 
     status: int
     headers: Headers
     body: bytes
     raw_decision: JSON | None = None
+    copy_decision: Copy | None = None
+    """Set if the refusal is cached."""
 
-    @property
+    def cached(self, copy_decision: Copy) -> "Refusal":
+        """Returns the refusal for later requests."""
+        return Refusal(self.status, self.headers, self.body, copy_decision(), copy_decision)
+
+    @cached_property
+    def encoded_headers(self) -> list[tuple[bytes, bytes]]:
+        return encode_headers(self.headers)
+
+    @cached_property
+    def limit_headers(self) -> Headers:
+        """The headers that do not describe the body."""
+        return self.headers_beside(())
+
+    @cached_property
     def is_denial(self) -> bool:
         """Whether the caller is over a limit, so that the application may send its own response."""
         if self.raw_decision is None or self.status < HTTPStatus.BAD_REQUEST:  # a preflight or a gRPC status
@@ -42,9 +62,9 @@ class Refusal:
     @property
     def decision(self) -> Decision:
         """The decision of a denial."""
-        return parse_decision(self.raw_decision or {})
+        return parse_decision(self.copy_decision() if self.copy_decision else self.raw_decision or {})
 
-    @property
+    @cached_property
     def detail(self) -> str:
         try:
             return str(json.loads(self.body)["detail"])
@@ -90,6 +110,11 @@ def with_limits(headers: Headers, status: int, passes: Sequence[Pass]) -> Header
         others = [line for line in [*headers, *_beside(own, names)] if line[0].lower() not in merged]
         headers = others + [(name, value) for name, value in merged.items() if value]
     return headers
+
+
+def encode_headers(headers: Headers) -> list[tuple[bytes, bytes]]:
+    """Returns headers as ASGI wants them."""
+    return [(name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]
 
 
 def as_latin1(headers: NodeHeaders) -> Headers:

@@ -78,7 +78,7 @@ class WSGIMiddleware:
         response: WSGIApplication | None = run(self._gate.own_denial(environ, refusal))
         denial_status = f"{refusal.status} {responses.get(refusal.status, 'Denied')}"
         if response is None:
-            start_response(denial_status, refusal.headers)
+            start_response(denial_status, list(refusal.headers))
             return [] if environ["REQUEST_METHOD"] == "HEAD" else [refusal.body]
         if not callable(response):
             raise TypeError("on_denied: expected it to return a WSGI application, such as Werkzeug's Response")

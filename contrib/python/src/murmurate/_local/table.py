@@ -4,6 +4,7 @@ import os
 import threading
 from collections.abc import Hashable
 
+from .._denials import forget_denials
 from .log import Log
 
 _MAX_BYTES = 8 << 20
@@ -64,8 +65,9 @@ def table_of(urls: frozenset[str], name: str) -> Table:
 
 
 def reset_local_counts() -> None:
-    """Clears what one-line limits have counted in this process.
+    """Clears what one-line limits have counted in this process, and the denials that it has cached.
 
     Call it between tests that run without a node. The counters of nodes stay as they are.
     """
     _tables.clear()
+    forget_denials()

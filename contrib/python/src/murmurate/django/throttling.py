@@ -102,7 +102,7 @@ class SimpleRateThrottle(throttling.SimpleRateThrottle):
         # REST framework asks every throttle, and reports the longest wait. The other headers must agree with it.
         headers = getattr(view, "headers", {})
         if wait > float(headers.get("Retry-After", 0)):
-            headers.update(refusal.headers_beside(()))
+            headers.update(refusal.limit_headers)
 
 
 # In each of these, REST framework's class chooses the scope and the key, and the one above counts.

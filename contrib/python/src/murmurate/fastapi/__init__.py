@@ -7,7 +7,7 @@ from typing import Any, Never, NoReturn, Unpack, cast
 from fastapi import HTTPException, WebSocketException, status
 from fastapi.requests import HTTPConnection
 
-from .._asgi import ASGIRequest, Scope, encode_headers, judge
+from .._asgi import ASGIRequest, Scope, judge
 from .._async_client import AsyncClient
 from .._body.buffer import Allowance, UnreadableBodyError
 from .._gate import route_gate
@@ -66,12 +66,12 @@ async def _refuse(scope: Scope, verdicts: Verdicts, refusal: Refusal) -> NoRetur
     """Raises what the application's other dependencies and its error reporting take for an ordinary denial."""
     # Earlier limits judge the refusal itself, because the application's own response may look like a success.
     for verdict in verdicts.passes:
-        await judge(verdict, {"status": refusal.status, "headers": encode_headers(refusal.headers)})
+        await judge(verdict, {"status": refusal.status, "headers": refusal.encoded_headers})
     verdicts.refusal = refusal
     if scope["type"] == "websocket":
         raise WebSocketException(status.WS_1008_POLICY_VIOLATION)
     verdicts.has_own_denial = refusal.is_denial and refusal.status in scope["app"].exception_handlers
-    raise HTTPException(refusal.status, refusal.detail, dict(refusal.headers_beside(())))
+    raise HTTPException(refusal.status, refusal.detail, dict(refusal.limit_headers))
 
 
 async def _no_body(_: Allowance) -> bytes:

@@ -8,9 +8,9 @@ from typing import Any
 from fastapi.routing import APIRoute, APIWebSocketRoute
 from starlette.middleware.exceptions import ExceptionMiddleware
 
-from .._asgi import Message, Receive, Scope, Send, encode_headers, judge, refuse, start_with_limits
+from .._asgi import Message, Receive, Scope, Send, judge, refuse, start_with_limits
 from .._caller import Caller
-from .._verdict import Pass, Refusal, with_limits
+from .._verdict import Pass, Refusal, encode_headers, with_limits
 
 VERDICTS_KEY = "murmurate.verdicts"
 _RESPONSE_STARTS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
@@ -64,8 +64,9 @@ def _applying_verdicts(handle: _Handle) -> _Handle:
         await handle(owner, scope, caller.receive, send_with_verdicts)
         refusal = verdicts.refusal
         if refusal and not verdicts.has_own_denial:
-            headers = with_limits(refusal.headers, refusal.status, verdicts.passes)
-            await refuse(scope, send, replace(refusal, headers=headers))
+            if verdicts.passes:
+                refusal = replace(refusal, headers=with_limits(refusal.headers, refusal.status, verdicts.passes))
+            await refuse(scope, send, refusal)
 
     return wrapped
 
