@@ -22,8 +22,10 @@ const (
 	compiledLimitBytes  = 2900
 
 	compiledExemptionBytes = 1500
-	// Each segment of a path and each label of a host is a node of an index.
-	compiledSegmentBytes = 160
+	// An override without limits has few values, but takes nearly as much as any other, and more if it has errors.
+	compiledBareOverrideBytes = 500
+	// Each segment of a path and each label of a host is a node of an index. Validation builds it a second time.
+	compiledSegmentBytes = 320
 	// A regular expression takes far more than its text, because a repetition such as {32} is written out.
 	compiledRegexBytes       = 1500
 	compiledLiteralBytes     = 192
@@ -56,6 +58,11 @@ func (d *document) compiledBytes() int64 {
 		total += compiledMatchBytes(&p.Match)
 		if covers := p.Cooldown.Covers; covers != nil {
 			total += compiledMatchBytes(covers)
+		}
+		for j := range p.Overrides {
+			if len(p.Overrides[j].Limits) == 0 {
+				total += compiledBareOverrideBytes
+			}
 		}
 		for j := range p.Exempt {
 			total += compiledExemptionBytes + compiledMatchBytes(&p.Exempt[j].Match)

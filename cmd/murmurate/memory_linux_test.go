@@ -52,15 +52,19 @@ func TestReloadsStayWithinTheMemoryLimit(t *testing.T) {
 	}
 	await("the start", "ready")
 
-	var regexes strings.Builder
+	var regexes, paths strings.Builder
 	for i := range 1000 {
 		fmt.Fprintf(&regexes, "- {name: p%d, match: {path_regex: '^/[a-z]{900}$'}, limits: [{rate: 1/s}]}\n", i)
+	}
+	for i := range 47_000 {
+		fmt.Fprintf(&paths, "    - /a%d/b/c/d/e\n", i)
 	}
 	for _, c := range []struct{ name, text string }{
 		{"a list in brackets", valid + "x-a: [" + strings.Repeat("a,", 1<<20) + "a]\n"},
 		{"JSON", `{"x-a":[` + strings.Repeat("1,", 1<<20) + "1]}"},
 		{"TOML", "x-a=[" + strings.Repeat("1,", 1<<20) + "1]\n"},
 		{"regular expressions", valid + regexes.String()},
+		{"paths", valid + "- name: many\n  limits: [{rate: 1/s}]\n  match:\n    paths:\n" + paths.String()},
 	} {
 		for _, step := range [][2]string{{c.text, refused}, {valid, "configuration reloaded"}} {
 			testkit.Must(t, os.WriteFile(file+".new", []byte(step[0]), 0o600))
