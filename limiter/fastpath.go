@@ -22,7 +22,7 @@ func (c *Call) isSimpleTake() bool {
 
 // takeFast is the fast path of [Table.Do] for a simple take. It charges nothing and returns
 // false if the partition is closed, the table is full, or the shard has holds or pauses.
-func (t *Table) takeFast(now Instant, call *Call, r *Result) (decided bool) {
+func (t *Table) takeFast(now Instant, call *Call, results []Result) (decided bool) {
 	c := &call.Charges[0]
 	partition := t.partitions.of(call.Subject.Lo)
 	id := slotKeyOf(call.Subject, c.Tag)
@@ -39,7 +39,7 @@ func (t *Table) takeFast(now Instant, call *Call, r *Result) (decided bool) {
 	if s.holds == nil && t.partitions.isOpen(partition) {
 		now = t.advance(s, now)
 		if !s.hasPauses(now) {
-			err := s.takeOne(now, call, r)
+			err := s.takeOne(now, call, results)
 			decided = err == nil
 		}
 	}

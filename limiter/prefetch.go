@@ -77,6 +77,13 @@ func (t *Table) prefetchShard(i int) {
 	}
 }
 
+// prefetchNewest prefetches the block of the newest entry of g, if it has one.
+func (s *logSlab) prefetchNewest(g callLog) {
+	if g.newest != 0 {
+		prefetch(addressOf(s.block(g.newest)), unsafe.Sizeof(logBlock{}))
+	}
+}
+
 // slotAddresses publishes the addresses of a shard's slots for use without its lock.
 // Readers may see a partial update, which is safe because they only prefetch.
 type slotAddresses struct{ control, entries, groups atomic.Uintptr }

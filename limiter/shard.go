@@ -3,8 +3,6 @@ package limiter
 import (
 	"sync"
 	"unsafe"
-
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // shard is an independently locked part of a table. All counters of a subject are in one
@@ -122,9 +120,13 @@ func anyDenied(results []Result) bool {
 func (s *shard) take(now Instant, call *Call, results []Result) error {
 	simple := len(call.Charges) == 1 && call.Charges[0].isSimple() && call.Receipt == (ReceiptID{})
 	if simple && !s.hasPauses(now) && len(s.holdsOn(call.Subject, now)) == 0 {
-		return s.takeOne(now, call, &results[0])
+		return s.takeOne(now, call, results)
 	}
+	return s.takeAll(now, call, results)
+}
 
+// takeAll is take for any call.
+func (s *shard) takeAll(now Instant, call *Call, results []Result) error {
 	// Evaluate all limits before charging any, so that a denial leaves nothing to undo.
 	admitted := s.peek(now, call, results)
 	if !admitted {
@@ -152,18 +154,19 @@ func (s *shard) charge(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// isSimple reports whether c needs only a single slot: no log, holders or cooldown.
+// isSimple reports whether c needs only its own counter: no holders or cooldown.
 func (c *Charge) isSimple() bool {
-	return !algos.Of(c.Limit.Algorithm).KeepsList && c.Cooldown == 0
+	return c.Limit.Algorithm != Concurrency && c.Cooldown == 0
 }
 
 // takeOne evaluates and charges a call in one pass. The call must have one simple charge
 // and no receipt, and its subject no holds or pause.
-func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
+func (s *shard) takeOne(now Instant, call *Call, results []Result) error {
 	c := &call.Charges[0]
+	r := &results[0]
 	i := s.slots.find(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
 	if i < 0 {
-		return s.takeNew(now, call, r)
+		return s.takeNew(now, call, results)
 	}
 
 	var q request // a composite literal would be copied, which makes a take a tenth slower
@@ -177,7 +180,8 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 		s.correctLabel(e, call, call.counterLabel(c))
 	}
 
-	if e.algorithm().isBucket() {
+	switch {
+	case e.algorithm().isBucket():
 		// Most token buckets keep their rate, and have numbers that fit in 64-bit arithmetic.
 		decided := false
 		if e.algorithm() == TokenBucket && e.rateUnchanged(c.Limit) {
@@ -189,7 +193,11 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 			next := evaluate(seen, &q, r)
 			s.store(e, &q, seen, next)
 		}
-	} else {
+	case e.algorithm() == SlidingLog:
+		if err := s.takeFromLog(e, call, &q, r); err != nil {
+			return err
+		}
+	default:
 		e.state = evaluate(e.state, &q, r)
 	}
 
@@ -205,12 +213,16 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 
 // takeNew continues takeOne for a counter that has no slot, and inserts one if the
 // call is charged.
-func (s *shard) takeNew(now Instant, call *Call, r *Result) error {
+func (s *shard) takeNew(now Instant, call *Call, results []Result) error {
 	c := &call.Charges[0]
 	if c.Group == unnamedGroup && s.copyShared(now, call, c) {
-		return s.takeOne(now, call, r)
+		return s.takeOne(now, call, results)
+	}
+	if c.Limit.Algorithm == SlidingLog {
+		return s.takeAll(now, call, results) // even its first entry may need a block
 	}
 
+	r := &results[0]
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
 	next := evaluate(state{}, &q, r)
 	if !r.Allowed || c.Cost == 0 {
@@ -423,11 +435,7 @@ func (s *shard) chargeOne(call *Call, c *Charge, q *request, r *Result) {
 	}
 	e := s.slots.at(i)
 	if c.Limit.Algorithm == SlidingLog {
-		s.chargeLog(e, q)
-		s.logs.slidingLog(loadLog(e.state), q, r)
-
-		// The log already included this call, so its verdict was about one more call.
-		r.admit(0)
+		s.admitToLog(e, q, r)
 	} else {
 		seen := s.load(e, q)
 		next := evaluateWithHolds(seen, q, r)

@@ -8,6 +8,32 @@ func (s *shard) logBlocksNeeded(g *callLog, l *Limit, cost int64) int {
 	return s.logs.blocksNeeded(g, s.logs.chargeUnder(l, g, s.clock.Mono, cost))
 }
 
+// takeFromLog evaluates q, the only charge of call, against the log at e, and charges it if it fits.
+func (s *shard) takeFromLog(e *slot, call *Call, q *request, r *Result) error {
+	// Trimming reads the oldest block, so the newest can load meanwhile.
+	s.logs.prefetchNewest(loadLog(e.state))
+	log := s.trimLog(e, q)
+	fits := uint64(log.units)+q.units() <= q.limit.params().count
+	if !fits || q.cost == 0 {
+		s.logs.slidingLog(log, q, r)
+		return nil
+	}
+	if !s.reserveForCall(q.now, call, s.logBlocksNeeded(&log, q.limit, q.cost)) {
+		return ErrFull
+	}
+	s.admitToLog(e, q, r)
+	return nil
+}
+
+// admitToLog charges an admitted request to the log at e, and fills r. The caller must have made room.
+func (s *shard) admitToLog(e *slot, q *request, r *Result) {
+	s.chargeLog(e, q)
+	s.logs.slidingLog(loadLog(e.state), q, r)
+
+	// The log already included this call, so its verdict was about one more call.
+	r.admit(0)
+}
+
 // chargeLog adds q's cost to the log at e. The caller must have made room.
 func (s *shard) chargeLog(e *slot, q *request) {
 	log := loadLog(e.state)

@@ -179,7 +179,7 @@ func shardsFor(keys, partitions int) int {
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	now = now.clamp()
 	if len(results) == 1 && call.isSimpleTake() {
-		decided := t.takeFast(now, call, &results[0])
+		decided := t.takeFast(now, call, results)
 		if decided {
 			return nil
 		}

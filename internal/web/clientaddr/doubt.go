@@ -28,14 +28,14 @@ func IsInternal(addr netip.Addr) bool {
 	return addr.IsPrivate() || addr.IsLoopback() || addr.IsLinkLocalUnicast() || sharedSpace.Contains(addr)
 }
 
-// SeemsDirect reports whether r has no header that names a client. It is much faster than [Finder.Doubt].
-func (c *Finder) SeemsDirect(r *http.Request) bool {
-	for _, name := range [...]string{c.header.name, xForwardedFor.name, forwarded.name, xRealIP.name} {
+// seemsDirect reports whether r has no header that names a client.
+func (c *Finder) seemsDirect(r *http.Request) bool {
+	for _, name := range [...]string{xForwardedFor.name, forwarded.name, xRealIP.name} {
 		if len(r.Header[name]) > 0 {
 			return false
 		}
 	}
-	return true
+	return c.header.name == xForwardedFor.name || len(r.Header[c.header.name]) == 0
 }
 
 // Doubt examines client, the address by which r is counted. That is the peer, or an address that this
@@ -44,7 +44,7 @@ func (c *Finder) SeemsDirect(r *http.Request) bool {
 // A proxy that is missing from the list looks the same as a caller that lies. Callers on the Internet lie
 // often, so only an internal address is doubted.
 func (c *Finder) Doubt(r *http.Request, client netip.Addr) Doubt {
-	if !IsInternal(client) || !c.forwardsForAnother(r, client) {
+	if !IsInternal(client) || c.seemsDirect(r) || !c.forwardsForAnother(r, client) {
 		return NoDoubt
 	}
 	if !c.Trusts(client) {
@@ -56,14 +56,14 @@ func (c *Finder) Doubt(r *http.Request, client netip.Addr) Doubt {
 	return NoDoubt // the proxy has written no valid address
 }
 
-// forwardsForAnother reports whether the forwarding headers of r name a client behind addr.
+// forwardsForAnother reports whether the forwarding headers of r name a client behind addr. r must have some.
 func (c *Finder) forwardsForAnother(r *http.Request, addr netip.Addr) bool {
 	for _, header := range [...]forwardingHeader{c.header, xForwardedFor, forwarded, xRealIP} {
 		if isListed, hasClient := header.find(r.Header[header.name], addr); isListed {
 			return hasClient
 		}
 	}
-	return !c.SeemsDirect(r) // addr is the peer, which has sent these headers
+	return true // addr is the peer, which has sent these headers
 }
 
 // find looks for addr in the lines of h, from the right. hasClient is set if another address precedes it.
