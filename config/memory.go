@@ -22,8 +22,8 @@ const (
 	compiledLimitBytes  = 2900
 
 	compiledExemptionBytes = 1500
-	// An override without limits has few values, but takes nearly as much as any other, and more if it has errors.
-	compiledBareOverrideBytes = 500
+	// A condition, a cost, a price set or an override without limits takes more than its few values do.
+	compiledEntryBytes = 500
 	// Each segment of a path and each label of a host is a node of an index. Validation builds it a second time.
 	compiledSegmentBytes = 320
 	// A regular expression takes far more than its text, because a repetition such as {32} is written out.
@@ -55,13 +55,14 @@ func (d *document) compiledBytes() int64 {
 		p := &d.config.Policies[i]
 		limits := int64(1+len(p.Tiers.Sets)) * int64(len(p.Limits))
 		total += compiledPolicyBytes + limits*compiledLimitBytes
+		total += int64(len(p.Cost.ByMethod)+len(p.Cost.Named)+len(p.Prices.Sets)) * compiledEntryBytes
 		total += compiledMatchBytes(&p.Match)
 		if covers := p.Cooldown.Covers; covers != nil {
 			total += compiledMatchBytes(covers)
 		}
 		for j := range p.Overrides {
 			if len(p.Overrides[j].Limits) == 0 {
-				total += compiledBareOverrideBytes
+				total += compiledEntryBytes
 			}
 		}
 		for j := range p.Exempt {
@@ -80,6 +81,7 @@ func compiledMatchBytes(m *policy.Match) int64 {
 		segments += strings.Count(host, ".")
 	}
 	total := int64(segments)*compiledSegmentBytes + compiledExpressionBytes(m.PathRegex)
+	total += int64(len(m.Header)+len(m.Query)+len(m.Attribute)) * compiledEntryBytes
 	for _, field := range slices.Concat(m.HeaderRegex, m.QueryRegex, m.AttributeRegex) {
 		total += compiledExpressionBytes(field.Regex)
 	}

@@ -99,6 +99,7 @@ func TestCompiledBytesIsAnUpperBound(t *testing.T) { //nolint:paralleltest // me
 		"blocked":         head + "  overrides:\n" + numbered(10*n, "  - {cidr: '2001:db8:%x::/48', blocked: true}\n"),
 		"exemptions":      head + "  exempt:\n" + numbered(n, "  - header: [{name: X-Team, value: v%d}]\n"),
 		"paths":           head + "  match:\n    paths:\n" + numbered(n, "    - /p%d"+strings.Repeat("/a", 20)+"\n"),
+		"headers":         head + "  match:\n    header:\n" + numbered(n, "    - name: X-%d\n"),
 		"hosts":           head + "  match:\n    hosts:\n" + numbered(n, "    - '*.a.b.h%d.example.com'\n"),
 		"a short regex":   withRegex(`^/p%[1]d/[a-z]+$`),
 		"a long literal":  withRegex(`^/p%[1]d/` + strings.Repeat("ab", 200) + `$`),
