@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/internal/textindex"
 )
 
 // The prefixes of a scope's patterns, besides InlinePrefix.
@@ -17,6 +18,9 @@ const (
 	envoyPrefix = "envoy:"
 	redisPrefix = "redis:"
 )
+
+// maxPatternsInError is how many of a scope's patterns an error names. A batch can have a thousand errors.
+const maxPatternsInError = 10
 
 // Scope is the part of a cluster that one caller may see and use. It is immutable. A nil Scope has everything.
 type Scope struct {
@@ -44,6 +48,9 @@ func NewScope(patterns ...string) (*Scope, error) {
 		if err := s.add(pattern); err != nil {
 			return nil, err
 		}
+	}
+	for _, g := range []*globs{&s.policies, &s.inline, &s.domains, &s.redis} {
+		g.buildIndex()
 	}
 	return s, nil
 }
@@ -129,7 +136,12 @@ func (s *Scope) CheckKey(key string) error {
 }
 
 func (s *Scope) lacks(name string) string {
-	return fmt.Sprintf("%q is outside the scope of the token, which is %s", clip(name), strings.Join(s.written, ", "))
+	shown := min(len(s.written), maxPatternsInError)
+	patterns := strings.Join(s.written[:shown], ", ")
+	if others := len(s.written) - shown; others > 0 {
+		patterns += fmt.Sprintf(" and %d more", others)
+	}
+	return fmt.Sprintf("%q is outside the scope of the token, which is %s", clip(name), patterns)
 }
 
 // checkScope returns an InputError if r reaches beyond its Scope by other means than a configured policy.
@@ -146,12 +158,25 @@ func (r *Request) checkScope() error {
 }
 
 // globs holds patterns, each as the texts between its stars.
-type globs [][]string
+type globs struct{ textindex.List[[]string] }
 
-func (g *globs) add(pattern string) { *g = append(*g, strings.Split(pattern, "*")) }
+func (g *globs) add(pattern string) { g.Items = append(g.Items, strings.Split(pattern, "*")) }
 
-func (g globs) match(text string) bool {
-	for _, parts := range g {
+// buildIndex must follow the last call of add.
+func (g *globs) buildIndex() {
+	g.List = textindex.NewList(g.Items, func(parts []string) textindex.Glob {
+		glob := textindex.Literal(parts[0])
+		for _, part := range parts[1:] {
+			glob += textindex.Anything + textindex.Literal(part)
+		}
+		return glob
+	})
+}
+
+func (g *globs) match(text string) bool {
+	// The index ignores letter case and a final slash, which a scope does not, so each candidate is still tried.
+	var room textindex.Room[[]string]
+	for _, parts := range g.Candidates(&room, text) {
 		if matchesGlob(parts, text) {
 			return true
 		}
