@@ -58,7 +58,8 @@ func (o *outlook) update(d *policy.Decision, of limitsID, sent time.Time) {
 
 	// Checks that were in flight together can be answered in any order. The one that the owner has
 	// decided last shows the least room, and includes the charges of the others.
-	overlapped := sent.Before(o.answered) && of == o.of
+	// Equal times count as an overlap, because a clock can be too coarse to order them.
+	overlapped := !sent.After(o.answered) && of == o.of
 	if overlapped && o.hasLessRoomThan(d.Limits, asked) {
 		return
 	}
