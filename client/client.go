@@ -100,6 +100,7 @@ func (c *Client) Close(ctx context.Context) error {
 	c.end(ErrClosed)
 	c.mu.Unlock()
 	defer c.pool.Close()
+	c.batcher.Submit(c.denials.close()...)
 	err := remote.Wait(ctx, &c.background)
 	return cmp.Or(err, c.batcher.Close(ctx), c.retrier.Close(ctx))
 }

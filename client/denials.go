@@ -31,8 +31,10 @@ type denialCache struct {
 	hasHot atomic.Bool
 
 	mu sync.Mutex
-	// calls is by encoded call. It is nil unless a goroutine runs [Client.sweepDenials].
-	calls map[string]*deniedCall
+	// calls is by encoded call. While it has any, sweep is set to end the period.
+	calls  map[string]*deniedCall
+	sweep  *time.Timer
+	closed bool
 }
 
 // deniedCall is a call that has been denied in the current or the previous period.
@@ -136,11 +138,12 @@ func (c *Client) noteDenial(x *exchange) {
 	d := &c.denials
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.closed {
+		return
+	}
 	if d.calls == nil {
-		if !c.spawn(c.sweepDenials) {
-			return
-		}
 		d.calls = make(map[string]*deniedCall)
+		d.sweep = time.AfterFunc(denialPeriod, c.sweepDenials)
 	}
 	call := d.calls[string(identity)]
 	if call == nil {
@@ -162,36 +165,46 @@ func (c *Client) noteDenial(x *exchange) {
 	}
 }
 
-// sweepDenials ends each period, until no call is hot or the client closes.
+// sweepDenials ends a period, and sends its reports. A failed report loses only statistics.
 func (c *Client) sweepDenials() {
-	for isEmpty := false; !isEmpty; {
-		select {
-		case <-time.After(denialPeriod):
-		case <-c.life.Done():
-		}
-		var reports []*remote.Pending
-		reports, isEmpty = c.denials.endPeriod(c.life.Err() != nil)
-		c.batcher.Submit(reports...) // a failed report loses only statistics
-	}
+	c.mu.RLock() // so that Close does not come between the two steps
+	defer c.mu.RUnlock()
+	reports := c.denials.endPeriod()
+	c.batcher.Submit(reports...)
 }
 
-// endPeriod returns all reports. It drops the calls that were not hot in this period, or all if isLast is set.
-func (d *denialCache) endPeriod(isLast bool) (reports []*remote.Pending, isEmpty bool) {
+// endPeriod returns all reports, and drops the calls that have had too few denials in this period.
+func (d *denialCache) endPeriod() (reports []*remote.Pending) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	reports = d.takeReportsLocked()
 	for identity, call := range d.calls {
-		if isLast || call.denials < hotDenials {
+		if call.denials < hotDenials {
 			delete(d.calls, identity)
 			continue
 		}
 		call.denials = 0
 	}
-	if len(d.calls) == 0 {
-		d.calls = nil
-		d.hasHot.Store(false)
+	if len(d.calls) > 0 {
+		d.sweep.Reset(denialPeriod)
+		return reports
 	}
-	return reports, d.calls == nil
+	d.calls = nil
+	d.hasHot.Store(false)
+	return reports
+}
+
+// close empties d for good, and returns the last reports.
+func (d *denialCache) close() (reports []*remote.Pending) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	reports = d.takeReportsLocked()
+	if d.calls != nil {
+		d.sweep.Stop()
+	}
+	d.calls = nil
+	d.closed = true
+	return reports
 }
 
 func (d *denialCache) takeReportsLocked() (reports []*remote.Pending) {

@@ -5,13 +5,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
-	"net/url"
-	"slices"
-	"sync"
+	"os"
 	"time"
 )
 
@@ -22,18 +19,6 @@ import (
 // maxDirectBody fits into the send buffer of an idle connection. So writing it does not block, and no
 // response can come before all of it has been written.
 const maxDirectBody = 8 << 10
-
-// directConns holds the idle direct connections of one endpoint. It is safe for concurrent use.
-type directConns struct {
-	address string
-	dial    dialFunc
-	tls     *tls.Config // nil: plain text
-
-	mu     sync.Mutex
-	idle   []*directConn // the most recently used last
-	expiry *time.Timer   // runs while there are idle connections
-	closed bool
-}
 
 // directConn is an HTTP/1.1 connection. One goroutine at a time uses it.
 type directConn struct {
@@ -48,102 +33,22 @@ type directConn struct {
 	preview *bufio.Reader
 }
 
-// newDirectConns returns the connections to the server at base. config may be nil.
-func newDirectConns(base *url.URL, config *tls.Config, dial dialFunc) *directConns {
-	port := "80"
-	var secure *tls.Config
-	if base.Scheme == "https" {
-		port = "443"
-		secure = cmp.Or(config.Clone(), new(tls.Config))
-		secure.ServerName = cmp.Or(secure.ServerName, base.Hostname())
-	}
-	return &directConns{address: net.JoinHostPort(base.Hostname(), cmp.Or(base.Port(), port)), dial: dial, tls: secure}
-}
-
-// connect opens a new connection.
-func (d *directConns) connect(ctx context.Context) (*directConn, error) {
-	conn, err := d.dial(ctx, "tcp", d.address)
-	if err != nil {
-		return nil, err
-	}
-	c := &directConn{Conn: conn, tcp: conn.(*countingConn)}
-	if d.tls != nil {
-		secure := tls.Client(conn, d.tls)
-		if err := secure.HandshakeContext(ctx); err != nil {
-			_ = conn.Close() // nothing was sent
-			return nil, cmp.Or(context.Cause(ctx), err)
-		}
-		c.Conn = secure
-	}
-	c.in = bufio.NewReader(c.Conn)
-	c.out = bufio.NewWriter(c.Conn)
+func newDirectConn(conn net.Conn, tcp *countingConn) *directConn {
+	c := &directConn{Conn: conn, tcp: tcp, in: bufio.NewReader(conn), out: bufio.NewWriter(conn)}
 	c.preview = bufio.NewReader(&c.arrived)
-	return c, nil
+	return c
 }
 
-// take returns an idle connection that the server has not closed, or nil.
-func (d *directConns) take() *directConn {
-	for {
-		d.mu.Lock()
-		last := len(d.idle) - 1
-		if last < 0 {
-			d.mu.Unlock()
-			return nil
-		}
-		c := d.idle[last]
-		d.idle = slices.Delete(d.idle, last, last+1)
-		d.mu.Unlock()
-
-		// A request on a closed connection would fail after it was written, and so could not be repeated.
-		if !isReadable(c.tcp.Conn) {
-			return c
-		}
-		c.discard()
+// isUsable reports whether the server has neither closed an idle connection nor sent anything on it.
+// A request on a closed one would fail after it was written, and so could not be repeated.
+func (c *directConn) isUsable() bool {
+	if !isReadable(c.tcp.Conn) {
+		return true
 	}
-}
-
-// put keeps c, which has just read all of response, for the next request.
-func (d *directConns) put(c *directConn, response *http.Response) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.closed || response.Close || c.in.Buffered() > 0 {
-		c.discard()
-		return
-	}
-	c.idleSince = time.Now()
-	d.idle = append(d.idle, c)
-	if d.expiry == nil {
-		d.expiry = time.AfterFunc(idleTimeout, d.closeExpired)
-	}
-}
-
-// closeExpired closes the connections that have been idle for idleTimeout.
-func (d *directConns) closeExpired() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.expiry = nil
-	for len(d.idle) > 0 {
-		if left := idleTimeout - time.Since(d.idle[0].idleSince); left > 0 {
-			d.expiry = time.AfterFunc(left, d.closeExpired)
-			return
-		}
-		d.idle[0].discard()
-		d.idle = slices.Delete(d.idle, 0, 1)
-	}
-}
-
-// close closes the idle connections, and those that become idle later.
-func (d *directConns) close() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.closed = true
-	if d.expiry != nil {
-		d.expiry.Stop()
-	}
-	for _, c := range d.idle {
-		c.discard()
-	}
-	d.idle = nil
+	// TLS has messages of its own, such as session tickets, and a read consumes those.
+	_ = c.SetReadDeadline(time.Now().Add(time.Millisecond)) // if that fails, so does the read
+	_, err := c.in.Peek(1)
+	return errors.Is(err, os.ErrDeadlineExceeded) && !isReadable(c.tcp.Conn)
 }
 
 // discard closes c without the farewell of TLS, which could block.

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -67,6 +68,35 @@ func TestLoneCallerReadsItsResponseAndAvoidsClosedConnections(t *testing.T) {
 			server.CloseClientConnections()
 			time.Sleep(50 * time.Millisecond) // for the close to arrive
 		}
+	}
+}
+
+func TestRequestTakesAConnectionThatBecomesFreeWhileItsOwnOpens(t *testing.T) {
+	t.Parallel()
+	next := make(chan struct{})
+	address, requests := scriptedServer(t, []string{"", "HTTP/1.1 204 No Content\r\n\r\n"}, next)
+	var dials atomic.Int32
+	p := New(Options{
+		URLs: []*url.URL{testkit.Value(url.Parse(address))}, Timeout: time.Minute, Probe: post, Logger: slog.New(slog.DiscardHandler),
+		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			if dials.Add(1) == 1 {
+				return new(net.Dialer).DialContext(ctx, network, address)
+			}
+			close(next) // the first connection now gets its response
+			select {
+			case <-ctx.Done():
+			case <-t.Context().Done():
+			}
+			return nil, errors.New("too slow")
+		},
+	})
+	defer p.Close()
+	testkit.Value(p.Do(t.Context(), post()))
+	go p.Do(t.Context(), post())
+	testkit.Eventually(t, "the connection to be busy", func() bool { return requests.Load() == 2 })
+
+	if response, err := p.Do(t.Context(), post()); err != nil || string(response.Body) != "usual" || dials.Load() != 2 {
+		t.Errorf("%+v, %v, after %d dials", response, err, dials.Load())
 	}
 }
 

@@ -9,6 +9,6 @@
 // process waits for a processor does not make an endpoint time out.
 //
 // A [Batcher] joins the messages of concurrent callers into one request. A lone caller writes its own
-// request and reads the response (begin.go, direct.go). If that takes more than a few milliseconds or
+// request and reads the response (begin.go, direct*.go). If that takes more than a few milliseconds or
 // fails, a goroutine goes on with it, so a caller can always leave without ending the request.
 package remote

@@ -66,7 +66,7 @@ func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
 		DialContext:         dial,
 	}}
 	if hasDirectConns && !s.isProxied() {
-		e.direct = newDirectConns(s.url, config, dial)
+		e.direct = p.newDirectConns(s.url, config, dial)
 	}
 	return e
 }

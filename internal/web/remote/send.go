@@ -145,10 +145,11 @@ func (e *endpoint) writeDirectly(ctx context.Context, r *Request, progress *writ
 	if err != nil {
 		return err
 	}
-	if e.writeToIdle(request, progress); progress.direct != nil {
+	e.writeToIdle(request, progress)
+	if progress.direct != nil {
 		return nil
 	}
-	c, err := e.direct.connect(ctx)
+	c, err := e.direct.await(ctx)
 	if err != nil {
 		return err
 	}
