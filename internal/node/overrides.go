@@ -222,6 +222,9 @@ func (n *Node) Overrides() []policy.RuntimeOverride {
 	return all
 }
 
+// OverrideCount returns the length of [Node.Overrides], without building that list.
+func (n *Node) OverrideCount() int { return n.index.Len() }
+
 // runtimeOverride describes r. If that is a layer, beneath has the overrides under it in order of precedence.
 func runtimeOverride(r *overrideindex.Entry, beneath []*overrideindex.Entry) policy.RuntimeOverride {
 	o := policy.RuntimeOverride{

@@ -233,6 +233,13 @@ func (ix *Index) All() []*Entry {
 	return list
 }
 
+// Len returns the number of overrides that [Index.All] has.
+func (ix *Index) Len() int {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	return len(ix.all)
+}
+
 // Count returns the number of a policy's overrides, including layers.
 func (ix *Index) Count(policyName string) int {
 	ix.mu.Lock()

@@ -19,7 +19,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 		Forwards:         forwards(),
 		Members:          func() map[string]int { return byState(s.node.Members()) },
 		Keys:             func() int { return s.node.Keys() },
-		Overrides:        func() int { return len(s.node.Overrides()) },
+		Overrides:        func() int { return (*node.Node)(s.node).OverrideCount() },
 		Reload:           s.reloads.metric,
 		WithoutAddress:   s.client.Unknown,
 		Unheeded:         s.client.Unheeded,

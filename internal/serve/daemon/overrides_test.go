@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -48,5 +49,27 @@ func TestOverrideWithoutRoom(t *testing.T) {
 	}
 	if w := put("one-more"); w.Code != http.StatusInsufficientStorage || !strings.Contains(w.Body.String(), "remove some") {
 		t.Errorf("one more: %d %s", w.Code, w.Body)
+	}
+}
+
+func TestScrapeCountsOverridesWithoutCopyingThem(t *testing.T) {
+	const overrides = 2000
+	s := startTestServer(t, "")
+	name := s.node.Policies().Names()[0]
+	scrape := func() { sample(t, s, "overrides") }
+	without := testing.AllocsPerRun(5, scrape)
+
+	raise := policy.Override{Changes: []policy.LimitChange{{Add: 1}}} // each copy of it is an allocation
+	for i := range overrides {
+		testkit.Value(s.node.SetOverride(name, fmt.Sprint("k", i), raise, 0))
+	}
+	if with := testing.AllocsPerRun(5, scrape); with-without > overrides/2 {
+		t.Errorf("a scrape makes %v allocations, and made %v without overrides", with, without)
+	}
+
+	// A reset of a policy is stored like an override, but is none.
+	testkit.Must(t, s.node.ResetPolicy(name))
+	if got := sample(t, s, "overrides"); got != overrides {
+		t.Errorf("the gauge is %v, want %d", got, overrides)
 	}
 }
