@@ -52,7 +52,7 @@ class Refusal:
         """The headers that do not describe the body."""
         return self.headers_beside(())
 
-    @cached_property
+    @property
     def is_denial(self) -> bool:
         """Whether the caller is over a limit, so that the application may send its own response."""
         if self.raw_decision is None or self.status < HTTPStatus.BAD_REQUEST:  # a preflight or a gRPC status
