@@ -63,8 +63,19 @@ type session struct {
 	drive  driver
 }
 
-// comparing returns a group in whose rounds each comparison makes its two runs back to back.
-func comparing(all ...comparison) func(*lab) error {
+// comparing returns a group that compares the rates and the servers' CPU time.
+func comparing(all ...comparison) func(*lab) error { return comparingBy(figures.addRates, all...) }
+
+func (f figures) addRates(c comparison, ours, baseline sample) {
+	f.addRun(c.ours.name, ours)
+	f.addRun(c.baseline.name, baseline)
+	f.add(c.name, ours.rate()/baseline.rate())
+	f.add(c.name+perCPU, baseline.microsPerCheck()/ours.microsPerCheck())
+}
+
+// comparingBy returns a group in whose rounds each comparison makes its two runs back to back. record
+// turns each pair into figures.
+func comparingBy(record func(f figures, c comparison, ours, baseline sample), all ...comparison) func(*lab) error {
 	return func(l *lab) error {
 		var chosen []comparison
 		sessions := make(map[string]*session)
@@ -102,10 +113,8 @@ func comparing(all ...comparison) func(*lab) error {
 					if err != nil {
 						return err
 					}
-					l.figures.addRun(pair[i].name, got[i])
 				}
-				l.figures.add(c.name, got[0].rate()/got[1].rate())
-				l.figures.add(c.name+perCPU, got[1].microsPerCheck()/got[0].microsPerCheck())
+				record(l.figures, c, got[0], got[1])
 			}
 		}
 		return l.audit()

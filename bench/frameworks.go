@@ -31,7 +31,25 @@ type framework struct {
 	// runsPerRound is the time for which a round loads each application, as a multiple of -length.
 	runsPerRound int
 	matchups     []matchup
+	traffic      appTraffic
 }
+
+// appTraffic is what the callers of an application do.
+type appTraffic struct {
+	// loads are numbers of connections.
+	loads []int
+	// count is the limit of a key, and keys the number of keys in use.
+	count, keys int
+}
+
+var (
+	// usualTraffic is all admitted. With one connection, no requests can share a call to the store. That load goes
+	// first, because it finishes the warm-up of the code that runs once for a call. There are so few keys that
+	// most requests to a slow application find an existing counter.
+	usualTraffic = appTraffic{loads: []int{1, connections}, count: limitCount, keys: 1000}
+	// floodTraffic is denied, except for its first request.
+	floodTraffic = appTraffic{loads: []int{1}, count: 1, keys: 1}
+)
 
 // matchup is a form of Murmurate's limiter, and the competitor in the same place of the application.
 type matchup struct{ ours, theirs appLimiter }
@@ -71,10 +89,6 @@ var frameworks = []framework{
 	},
 }
 
-// appLoads are numbers of connections. With one, no requests can share a call to the store.
-// That load goes first, because it finishes the warm-up of the code that runs once for a call.
-var appLoads = []int{1, connections}
-
 func (f framework) runName(conns int, limiter appLimiter) string {
 	return fmt.Sprintf("%s, %d at a time, %s", f.name, conns, limiter.name)
 }
@@ -96,10 +110,17 @@ func (f framework) limiters() []appLimiter {
 }
 
 // frameworks measures the CPU time that limiters add to a request in Node.js and Python.
-func (l *lab) frameworks() error {
+func (l *lab) frameworks() error { return l.frameworksWith(usualTraffic, "") }
+
+// floods measures that for the requests of a key that is far over its limit.
+func (l *lab) floods() error { return l.frameworksWith(floodTraffic, " in a flood") }
+
+func (l *lab) frameworksWith(traffic appTraffic, nameSuffix string) error {
 	for _, f := range frameworks {
+		f.traffic = traffic
+		f.name += nameSuffix
 		f.matchups = slices.DeleteFunc(slices.Clone(f.matchups), func(m matchup) bool {
-			return !slices.ContainsFunc(appLoads, func(conns int) bool { return l.only.MatchString(f.ratioName(conns, m)) })
+			return !slices.ContainsFunc(f.traffic.loads, func(conns int) bool { return l.only.MatchString(f.ratioName(conns, m)) })
 		})
 		if len(f.matchups) == 0 {
 			continue
@@ -124,7 +145,7 @@ func (l *lab) framework(f framework) error {
 	if err := l.warmUpInTurns(apps, f.warmUp); err != nil {
 		return err
 	}
-	for _, conns := range appLoads {
+	for _, conns := range f.traffic.loads {
 		costs, err := l.measureInTurns(f, apps, conns)
 		if err != nil {
 			return err

@@ -49,6 +49,7 @@ var groups = []group{
 	{"batches", comparing(batchVsGuber, clusterBatchVsGuber)},
 	{"tls", comparing(tlsVsPlain)},
 	{"client", comparing(clientVsRequests)},
+	{"lone", (*lab).loneCallers},
 	{"redis", comparing(increxVsRedis, pipelineVsRedis)},
 	{"scripts", comparing(expressScriptVsRedis, gcraScriptVsRedis)},
 	{"envoy", comparing(envoyVsEmpty)},
@@ -63,6 +64,7 @@ var groups = []group{
 	{"take", (*lab).take},
 	{"middleware", (*lab).middleware},
 	{"frameworks", (*lab).frameworks},
+	{"floods", (*lab).floods},
 	{"idle", onTwoCores((*lab).idle)},
 }
 

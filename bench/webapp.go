@@ -8,32 +8,39 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// appKeys is small enough that most requests to a slow application find an existing counter.
-const appKeys = 1000
-
 // store is a server in which an application's limiter counts.
 type store struct {
-	start   func(*lab) (*system, error)
+	// start starts a server. A node gets a policy with that count.
+	start   func(l *lab, count int) (*system, error)
 	address func(*system) string
 	// counted returns the number of requests that the server has counted.
 	counted func(*lab, *system) (float64, error)
 }
 
 var nodeStore = &store{
-	start:   nodes{count: 1, config: policiesConfig(1)}.start,
+	start: func(l *lab, count int) (*system, error) {
+		config := strings.Replace(policiesConfig(1), fmt.Sprint(limitCount, "/"), fmt.Sprint(count, "/"), 1)
+		return nodes{count: 1, config: config}.start(l)
+	},
 	address: func(s *system) string { return s.http[0] },
 	counted: func(_ *lab, s *system) (float64, error) {
-		return s.metric("murmurate_decisions_total", `result="allowed",source="owner"`)
+		byOwner, err := s.metric("murmurate_decisions_total", `source="owner"`)
+		if err != nil {
+			return 0, err
+		}
+		cached, err := s.metric("murmurate_decisions_total", `source="denied_cache"`)
+		return byOwner + cached, err
 	},
 }
 
 var redisStore = &store{
-	start:   (*lab).redisServer,
+	start:   func(l *lab, _ int) (*system, error) { return l.redisServer() },
 	address: func(s *system) string { return s.other },
 	counted: (*lab).sumOfRedisCounters,
 }
@@ -80,6 +87,7 @@ func (l *lab) fastAPICommand(port string) ([]string, error) {
 // webApp is a running application of ./frameworks, with a store of its own.
 type webApp struct {
 	limiter appLimiter
+	traffic appTraffic
 	address string
 	process process
 	store   []process
@@ -88,7 +96,7 @@ type webApp struct {
 
 // startWebApp starts an application and its store.
 func (l *lab) startWebApp(f framework, limiter appLimiter) (*webApp, error) {
-	app := &webApp{limiter: limiter}
+	app := &webApp{limiter: limiter, traffic: f.traffic}
 	storeAddress, err := app.startStore(l)
 	if err != nil {
 		return nil, err
@@ -105,7 +113,7 @@ func (l *lab) startWebApp(f framework, limiter appLimiter) (*webApp, error) {
 	}
 	env := []string{
 		"BENCH_LIMITER=" + limiter.name,
-		fmt.Sprint("BENCH_COUNT=", limitCount),
+		fmt.Sprint("BENCH_COUNT=", f.traffic.count),
 		"BENCH_STORE=" + storeAddress,
 		"MURMURATE_SERVER=" + storeAddress,
 		"MURMURATE_APPLICATION=bench",
@@ -124,24 +132,47 @@ func (a *webApp) startStore(l *lab) (string, error) {
 	if kind == nil {
 		return "", nil
 	}
-	s, err := kind.start(l)
+	s, err := kind.start(l, a.traffic.count)
 	if err != nil {
 		return "", err
 	}
 	a.store = s.processes
 	l.audits = append(l.audits, func() error {
-		counted, err := kind.counted(l, s)
-		if err == nil && int(counted) != a.served {
-			err = fmt.Errorf("%s: %d requests were served, but %.0f were counted", a.limiter.name, a.served, counted)
-		}
-		return err
+		// A client reports its cached denials up to a second late.
+		return l.await("the store's count", func() error {
+			counted, err := kind.counted(l, s)
+			if err == nil && int(counted) != a.served {
+				err = fmt.Errorf("%s: %d requests were served, but %.0f were counted", a.limiter.name, a.served, counted)
+			}
+			return err
+		})
 	})
 	// On the application's processor, the store would interrupt it at each call and empty its caches.
 	return kind.address(s), l.moveToLoadCPU(s.processes[0])
 }
 
 func (a *webApp) connect(l *lab, conns int) (*generator, error) {
-	return l.newGenerator(webRequest{headers: a.limiter.headers}, []string{a.address}, nil, conns)
+	request := webRequest{headers: a.limiter.headers, keys: int64(a.traffic.keys)}
+	if a.traffic.count == 1 && a.limiter.store != nil {
+		request.denied = true
+		if err := a.spendLimit(l, request); err != nil {
+			return nil, err
+		}
+	}
+	return l.newGenerator(request, []string{a.address}, nil, conns)
+}
+
+// spendLimit sends the only request of a flood that is admitted, unless that has been done.
+func (a *webApp) spendLimit(l *lab, request webRequest) error {
+	if a.served > 0 {
+		return nil
+	}
+	request.denied = false
+	g, err := l.newGenerator(request, []string{a.address}, nil, 1)
+	if err == nil {
+		_, _, err = a.serve(g, schedule{length: time.Minute, requests: 1})
+	}
+	return err
 }
 
 // serve makes one run, and returns its number of requests and the CPU time that they took in the store.
@@ -158,12 +189,14 @@ func (a *webApp) serve(g *generator, s schedule) (requests int, inStore time.Dur
 // webRequest is the protocol of a webApp's callers.
 type webRequest struct {
 	headers bool // each response must show that a limit has counted its request
+	denied  bool // each response must be a denial
+	keys    int64
 }
 
-func (webRequest) appendRequest(b []byte, next func() int64) []byte {
+func (w webRequest) appendRequest(b []byte, next func() int64) []byte {
 	b = append(b, "GET /search?q=gopher HTTP/1.1\r\nHost: api.example.com\r\nUser-Agent: bench\r\n"+
 		"Accept: application/json\r\nAccept-Encoding: gzip\r\nX-Api-Key: "...)
-	b = appendKey(b, next()%appKeys)
+	b = appendKey(b, next()%w.keys)
 	return append(b, "\r\n\r\n"...)
 }
 
@@ -172,7 +205,9 @@ func (w webRequest) readAnswer(in *bufio.Reader) (tally, error) {
 	switch {
 	case err != nil:
 		return tally{}, err
-	case r.status != http.StatusOK:
+	case w.denied && r.status == http.StatusTooManyRequests:
+		return tally{admitted: 1}, nil // a tally counts the expected answers
+	case w.denied || r.status != http.StatusOK:
 		return tally{}, fmt.Errorf("status %d: %.400s", r.status, r.body)
 	case w.headers && !r.admitted():
 		return tally{}, errors.New("a request was served without being counted")
