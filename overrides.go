@@ -88,9 +88,10 @@ func (n *Node) RemoveOverrideLayer(t policy.Target) (bool, error) {
 // policies that no longer exist. A layer comes directly before the override beneath it.
 func (n *Node) Overrides() []RuntimeOverride { return n.impl().Overrides() }
 
-// AddStoredKeys completes a result of Overrides. In a policy with StoreKeys, an override has a Key if it was
-// set with one. For the others, such as those set by fingerprint, this asks for the key that is stored with
-// their usage. It skips the keys whose owner does not answer within a few seconds.
-func (n *Node) AddStoredKeys(ctx context.Context, list []RuntimeOverride) {
-	n.impl().AddStoredKeys(ctx, list)
+// ListOverrides is like Overrides, but lists only the policies for which wanted returns true, and finds more keys.
+// In a policy with StoreKeys, an override has a Key if it was set with one. For the others, such as those set by
+// fingerprint, this asks for the key that is stored with their usage. It skips the keys whose owner does not
+// answer within a few seconds.
+func (n *Node) ListOverrides(ctx context.Context, wanted func(policyName string) bool) []RuntimeOverride {
+	return n.impl().ListOverrides(ctx, wanted)
 }

@@ -53,16 +53,17 @@ type LayerOverrides interface {
 	RemoveOverrideLayer(t policy.Target) (bool, error)
 }
 
-// StoredKeys is an optional interface of [Overrides]. With it, a list of overrides shows
-// the keys of policies with StoreKeys.
-type StoredKeys interface {
-	// AddStoredKeys sets the Key of those overrides whose key it can find.
-	AddStoredKeys(ctx context.Context, list []RuntimeOverride)
+// OverrideLister is an optional interface of [Overrides]. With it, a list of overrides shows
+// the keys of policies with StoreKeys, and a list of one policy does not copy those of the others.
+type OverrideLister interface {
+	// ListOverrides returns the overrides of the wanted policies in the order of Overrides, with
+	// the Key of those whose key it can find.
+	ListOverrides(ctx context.Context, wanted func(policyName string) bool) []RuntimeOverride
 }
 
 // The server finds these by type assertion, so it must not ask for more methods.
 var (
 	_ restapi.TargetOverrides = TargetOverrides(nil)
 	_ restapi.LayerOverrides  = LayerOverrides(nil)
-	_ restapi.StoredKeys      = StoredKeys(nil)
+	_ restapi.OverrideLister  = OverrideLister(nil)
 )

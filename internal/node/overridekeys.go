@@ -57,8 +57,8 @@ func (n *Node) listedKey(r *overrideindex.Entry) string {
 	return usage.ListedKey(set, r.Policy(), r.Key())
 }
 
-// AddStoredKeys implements murmurate.Node.AddStoredKeys.
-func (n *Node) AddStoredKeys(ctx context.Context, list []policy.RuntimeOverride) {
+// addStoredKeys gives the overrides that lack a Key the one that is stored with their usage.
+func (n *Node) addStoredKeys(ctx context.Context, list []policy.RuntimeOverride) {
 	ctx, cancel := context.WithTimeout(ctx, storedKeysTimeout)
 	defer cancel()
 

@@ -210,8 +210,18 @@ func (n *Node) RemoveOverrides(t *policy.Target, onlyLayer bool) (bool, error) {
 
 // Overrides lists the run-time overrides by policy and fingerprint, and those of one key in order of precedence.
 // They have the keys that were stored with them.
-func (n *Node) Overrides() []policy.RuntimeOverride {
-	entries := n.index.All()
+func (n *Node) Overrides() []policy.RuntimeOverride { return n.listed(n.index.All()) }
+
+// ListOverrides implements murmurate.Node.ListOverrides.
+func (n *Node) ListOverrides(ctx context.Context, wanted func(policyName string) bool) []policy.RuntimeOverride {
+	entries := slices.DeleteFunc(n.index.All(), func(r *overrideindex.Entry) bool { return !wanted(r.Policy()) })
+	list := n.listed(entries)
+	n.addStoredKeys(ctx, list)
+	return list
+}
+
+// listed sorts entries, and returns them as a list shows them.
+func (n *Node) listed(entries []*overrideindex.Entry) []policy.RuntimeOverride {
 	slices.SortFunc(entries, overrideindex.ByKey)
 	all := slices.Grow([]policy.RuntimeOverride(nil), len(entries))
 	for _, r := range entries {

@@ -203,8 +203,7 @@ func TestListedOverridesShowStoredKeys(t *testing.T) {
 			t.Helper()
 			time.Sleep(reach)
 			other := c.Nodes()[2]
-			list := other.Overrides()
-			other.AddStoredKeys(t.Context(), list)
+			list := other.ListOverrides(t.Context(), func(string) bool { return true })
 			for _, o := range list {
 				if o.Key != want[o.Override.Note] {
 					t.Errorf("%q has the key %q, want %q", o.Override.Note, o.Key, want[o.Override.Note])

@@ -73,3 +73,46 @@ func TestScrapeCountsOverridesWithoutCopyingThem(t *testing.T) {
 		t.Errorf("the gauge is %v, want %d", got, overrides)
 	}
 }
+
+const teamsWithOverrides = `
+http:
+  auth_tokens: [` + plainToken + `]
+  tokens: [{name: shop, token: ` + scopedToken + `, role: read, policies: [shop]}]
+policies:
+- {name: shop, key: [attr:customer], store_keys: true, limits: [{algorithm: quota, rate: 10/month}]}
+- {name: bank, limits: [{algorithm: token_bucket, rate: 10/min}]}
+`
+
+func TestListOfOverridesCopiesOnlyWhatItShows(t *testing.T) {
+	const others = 500
+	o := testOptions(t, teamsWithOverrides)
+	o.Settings["node.data_dir"] = t.TempDir()
+	s := startWith(t, o)
+	testkit.Eventually(t, "the server is ready", func() bool { return s.Readiness().Ready })
+
+	// An override by fingerprint has no key of its own, so the list must find it in the usage.
+	testkit.Value(s.node.Check(t.Context(), policy.Request{Policy: "shop", Key: "acme"}))
+	fingerprint := testkit.Value(s.node.Fingerprint("shop", "acme"))
+	testkit.Value(s.node.SetOverride("shop", fingerprint, policy.Override{Blocked: true}, 0))
+
+	targets := map[string]string{plainToken: "/v1/overrides?policy=shop", scopedToken: "/v1/overrides"}
+	allocations := func(token string) float64 {
+		return testing.AllocsPerRun(5, func() {
+			list := serve(s.Handler(), http.MethodGet, targets[token], "X-Murmurate-Token", token).Body.String()
+			if !strings.Contains(list, `"key":"acme"`) || strings.Contains(list, "bank") {
+				t.Fatalf("%s: got %.300s", token, list)
+			}
+		})
+	}
+	without := map[string]float64{plainToken: allocations(plainToken), scopedToken: allocations(scopedToken)}
+
+	raise := policy.Override{Changes: []policy.LimitChange{{Add: 1}}} // each copy of it is an allocation
+	for i := range others {
+		testkit.Value(s.node.SetOverride("bank", fmt.Sprint("k", i), raise, 0))
+	}
+	for token := range targets {
+		if with := allocations(token); with-without[token] > others/2 {
+			t.Errorf("%s: a list makes %v allocations, and made %v before another policy had overrides", token, with, without[token])
+		}
+	}
+}

@@ -47,9 +47,9 @@ type LayerOverrides interface {
 	RemoveOverrideLayer(t policy.Target) (bool, error)
 }
 
-// StoredKeys is an optional interface of [Overrides]. See httpapi.StoredKeys.
-type StoredKeys interface {
-	AddStoredKeys(ctx context.Context, list []policy.RuntimeOverride)
+// OverrideLister is an optional interface of [Overrides]. See httpapi.OverrideLister.
+type OverrideLister interface {
+	ListOverrides(ctx context.Context, wanted func(policyName string) bool) []policy.RuntimeOverride
 }
 
 // keyOverrides adapts Overrides to targets that have a Key.
@@ -169,11 +169,7 @@ func inForce(o *policy.RuntimeOverride, set *policy.Set) bool {
 // listOverrides serves GET /v1/overrides.
 func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 	name := r.URL.Query().Get("policy")
-	all := slices.Clone(a.overrides.Overrides())
-	all = slices.DeleteFunc(all, func(o policy.RuntimeOverride) bool { return name != "" && name != o.Policy })
-	if stored, ok := a.overrides.(StoredKeys); ok {
-		stored.AddStoredKeys(r.Context(), all)
-	}
+	all := a.overridesOfPolicy(r.Context(), name)
 	set := a.policiesFor(name)
 	if name != "" && !policyset.IsInline(name) && len(all) == 0 { // a removed policy may still have overrides
 		if err := set.lacks(name); err != nil {
@@ -190,6 +186,16 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 		}
 		return &shown
 	})
+}
+
+// overridesOfPolicy returns the overrides of the named policy, or of all policies if name is empty.
+func (a *API) overridesOfPolicy(ctx context.Context, name string) []policy.RuntimeOverride {
+	wanted := func(policyName string) bool { return name == "" || policyName == name }
+	if lister, ok := a.overrides.(OverrideLister); ok {
+		return lister.ListOverrides(ctx, wanted)
+	}
+	all := slices.Clone(a.overrides.Overrides())
+	return slices.DeleteFunc(all, func(o policy.RuntimeOverride) bool { return !wanted(o.Policy) })
 }
 
 // overrideHandler serves a call about the override of one target.

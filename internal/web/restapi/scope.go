@@ -42,6 +42,7 @@ type ScopableOverrides interface {
 	Overrides
 	TargetOverrides
 	LayerOverrides
+	OverrideLister
 }
 
 // confine replaces everything through which the handlers of a reach the node, so that no handler has to
@@ -294,6 +295,10 @@ var _ ScopableOverrides = (*scopedOverrides)(nil)
 
 func (o *scopedOverrides) Overrides() []policy.RuntimeOverride {
 	return slices.DeleteFunc(slices.Clone(o.whole.Overrides()), func(r policy.RuntimeOverride) bool { return !o.node.scope.Has(r.Policy) })
+}
+
+func (o *scopedOverrides) ListOverrides(ctx context.Context, wanted func(policyName string) bool) []policy.RuntimeOverride {
+	return o.whole.ListOverrides(ctx, func(policyName string) bool { return wanted(policyName) && o.node.scope.Has(policyName) })
 }
 
 func (o *scopedOverrides) SetTargetOverride(t policy.Target, override policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error) {
