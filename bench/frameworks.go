@@ -40,15 +40,17 @@ type appTraffic struct {
 	loads []int
 	// count is the limit of a key, and keys the number of keys in use.
 	count, keys int
+	// baseline gives the same status without counting. What a limiter adds is measured against it.
+	baseline appLimiter
 }
 
 var (
 	// usualTraffic is all admitted. With one connection, no requests can share a call to the store. That load goes
 	// first, because it finishes the warm-up of the code that runs once for a call. There are so few keys that
 	// most requests to a slow application find an existing counter.
-	usualTraffic = appTraffic{loads: []int{1, connections}, count: limitCount, keys: 1000}
+	usualTraffic = appTraffic{loads: []int{1, connections}, count: limitCount, keys: 1000, baseline: noLimiter}
 	// floodTraffic is denied, except for its first request.
-	floodTraffic = appTraffic{loads: []int{1}, count: 1, keys: 1}
+	floodTraffic = appTraffic{loads: []int{1}, count: 1, keys: 1, baseline: bareRefusal}
 )
 
 // matchup is a form of Murmurate's limiter, and the competitor in the same place of the application.
@@ -63,6 +65,7 @@ type appLimiter struct {
 
 var (
 	noLimiter        = appLimiter{name: "no limiter"}
+	bareRefusal      = appLimiter{name: "bare refusal"}
 	policyMiddleware = appLimiter{name: "policy middleware", store: nodeStore, headers: true}
 	oneLineLimit     = appLimiter{name: "one-line limit", store: nodeStore, headers: true}
 	rateLimitRedis   = appLimiter{name: "rate-limit-redis", store: redisStore, headers: true}
@@ -97,9 +100,9 @@ func (f framework) ratioName(conns int, m matchup) string {
 	return f.runName(conns, m.ours) + " / " + m.theirs.name
 }
 
-// limiters returns noLimiter, and each limiter of the matchups once.
+// limiters returns the baseline, and each limiter of the matchups once.
 func (f framework) limiters() []appLimiter {
-	all := []appLimiter{noLimiter}
+	all := []appLimiter{f.traffic.baseline}
 	for _, m := range f.matchups {
 		if !slices.Contains(all, m.theirs) {
 			all = append(all, m.theirs)
@@ -259,11 +262,12 @@ func cpuOfApps(apps []*webApp) (map[*webApp]time.Duration, error) {
 }
 
 func (f figures) addAppCosts(fw framework, conns int, costs map[appLimiter]appCost) {
-	added := func(limiter appLimiter) float64 { return costs[limiter].appMicros() - costs[noLimiter].appMicros() }
+	baseline := fw.traffic.baseline
+	added := func(limiter appLimiter) float64 { return costs[limiter].appMicros() - costs[baseline].appMicros() }
 	total := func(limiter appLimiter) float64 { return added(limiter) + costs[limiter].storeMicros() }
 	for limiter, cost := range costs {
 		name := fw.runName(conns, limiter)
-		if limiter == noLimiter {
+		if limiter == baseline {
 			f.add(name+appCPU, cost.appMicros())
 			continue
 		}

@@ -153,8 +153,8 @@ func (a *webApp) startStore(l *lab) (string, error) {
 
 func (a *webApp) connect(l *lab, conns int) (*generator, error) {
 	request := webRequest{headers: a.limiter.headers, keys: int64(a.traffic.keys)}
-	if a.traffic.count == 1 && a.limiter.store != nil {
-		request.denied = true
+	request.denied = a.traffic.baseline == bareRefusal
+	if request.denied && a.limiter.store != nil {
 		if err := a.spendLimit(l, request); err != nil {
 			return nil, err
 		}

@@ -42,6 +42,11 @@ const app = express();
 switch (BENCH_LIMITER) {
   case 'no limiter':
     break;
+  case 'bare refusal':
+    app.use((_request, response) => {
+      response.status(429).end();
+    });
+    break;
   case 'rate-limit-redis':
     app.use(await redisLimiter());
     break;

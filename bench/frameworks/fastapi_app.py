@@ -38,6 +38,14 @@ def limits_middleware(app: ASGIApp) -> ASGIApp:
     return limited
 
 
+def bare_refusal(app: ASGIApp) -> ASGIApp:
+    async def refusing(scope: Scope, receive: Receive, send: Send) -> None:
+        handle = Response(status_code=429) if scope["type"] == "http" else app
+        await handle(scope, receive, send)
+
+    return refusing
+
+
 def limits_dependency() -> Callable[[Request], Awaitable[None]]:
     hit = redis_counter()
 
@@ -53,6 +61,8 @@ dependencies = []
 match os.environ["BENCH_LIMITER"]:
     case "no limiter":
         pass
+    case "bare refusal":
+        app.add_middleware(bare_refusal)
     case "limits in middleware":
         app.add_middleware(limits_middleware)
     case "limits in a dependency":
