@@ -47,6 +47,10 @@ func (c *cluster) clientCalls(op wire.Op, team string) []wire.Call {
 		return []wire.Call{{Token: c.receipt(team), Model: "small", Request: policy.Request{Costs: &policy.Costs{"total": 5}}}}
 	case wire.Renew, wire.Release:
 		return []wire.Call{{Token: c.lease(team)}}
+	case wire.ReportDenials:
+		report := named("-api")
+		report.CachedDenials = &policy.CachedDenials{Count: 3, DeniedBy: []string{team + "-api"}}
+		return []wire.Call{{Request: report}}
 	case wire.Pause:
 		return []wire.Call{{Request: policy.Request{Policy: team + "-api", Key: "paused", TTL: time.Minute}}}
 	}
