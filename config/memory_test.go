@@ -66,7 +66,7 @@ func TestLittleMemoryHidesOnlyFurtherErrors(t *testing.T) { //nolint:paralleltes
 	policies := "policies:\n" + numbered(100, "- {name: p%d, match: {path_regex: '[a-z]{900}'}, limits: [{rate: 1/s}]}\n")
 	for last, want := range map[string]string{
 		"":                     "too large to reload",
-		"- {nmae: a}\n":        "unknown setting",
+		"- {unheard: a}\n":     "unknown setting",
 		"log: {level: loud}\n": "must be debug",
 	} {
 		_, err := load(parseDocument(resources.NewRoom(1<<20), "FILE", []byte(policies+last)), Source{}, newFiles())

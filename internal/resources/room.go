@@ -86,7 +86,7 @@ func (r *Room) fits(needed Memory) bool {
 
 // Refusal returns the text of the error for files that do not fit.
 func (r *Room) Refusal() string {
-	return fmt.Sprintf("too large to reload within the memory limit of %d MiB: remove what does not belong in the file, or raise the limit", r.limit>>20)
+	return fmt.Sprintf("too large to reload within the memory limit of %d MiB: remove what does not belong in the file, raise the limit, or restart the node", r.limit>>20)
 }
 
 // inUse returns what the runtime has in use, with garbage.

@@ -37,7 +37,7 @@ func (e *endpoint) sendBy(r *Request, progress *writeTracker, leave time.Time) (
 		return attempt{}, false
 	}
 
-	response, body, size, err := c.peek(leave)
+	response, body, size, err := c.peek(leave) //nolint:bodyclose // it has been read to its end
 	if err != nil {
 		return attempt{}, false
 	}

@@ -68,7 +68,7 @@ func (e *endpoint) send(ctx context.Context, r *Request, progress *writeTracker)
 	if e.goesDirect(r) {
 		exchange = e.exchangeDirectly
 	}
-	response, body, err := exchange(ctx, r, progress)
+	response, body, err := exchange(ctx, r, progress) //nolint:bodyclose // it has been read to its end
 	if err != nil {
 		return attempt{err: withoutURL(err), uncertain: progress.wrote()}
 	}
