@@ -7,7 +7,7 @@ require (
 	github.com/go-chi/httprate v0.16.1
 	github.com/go-redis/redis_rate/v10 v10.0.1
 	github.com/google/pprof v0.0.0-20261213200306-ca7c90aa472b
-	github.com/murmurate/murmurate v0.0.0-20270109020815-ea84e76cc709
+	github.com/murmurate/murmurate v0.0.0-20270109205345-7c2a17c06187
 	github.com/redis/go-redis/v9 v9.24.1
 	golang.org/x/net v0.65.0
 	golang.org/x/sys v0.51.0

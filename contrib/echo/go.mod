@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/labstack/echo/v5 v5.5.0
-	github.com/murmurate/murmurate v0.0.0-20270109020815-ea84e76cc709
+	github.com/murmurate/murmurate v0.0.0-20270109205345-7c2a17c06187
 )
 
 require (

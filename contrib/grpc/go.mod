@@ -3,7 +3,7 @@ module github.com/murmurate/murmurate/contrib/grpc
 go 1.27.0
 
 require (
-	github.com/murmurate/murmurate v0.0.0-20270109020815-ea84e76cc709
+	github.com/murmurate/murmurate v0.0.0-20270109205345-7c2a17c06187
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5
 	google.golang.org/grpc v1.86.0
 	google.golang.org/protobuf v1.36.12

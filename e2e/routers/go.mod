@@ -7,7 +7,7 @@ require (
 	github.com/go-chi/chi/v5 v5.5.0
 	github.com/gofiber/fiber/v3 v3.7.0
 	github.com/gorilla/mux v1.8.1
-	github.com/murmurate/murmurate v0.0.0-20270109020815-ea84e76cc709
+	github.com/murmurate/murmurate v0.0.0-20270109205345-7c2a17c06187
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/anthropics/anthropic-sdk-go/v2 v2.27.0
-	github.com/murmurate/murmurate v0.0.0-20270109020815-ea84e76cc709
+	github.com/murmurate/murmurate v0.0.0-20270109205345-7c2a17c06187
 	github.com/openai/openai-go/v4 v4.15.0
 )
 
