@@ -44,7 +44,7 @@ func (c *Finder) seemsDirect(r *http.Request) bool {
 // A proxy that is missing from the list looks the same as a caller that lies. Callers on the Internet lie
 // often, so only an internal address is doubted.
 func (c *Finder) Doubt(r *http.Request, client netip.Addr) Doubt {
-	if !IsInternal(client) || c.seemsDirect(r) || !c.forwardsForAnother(r, client) {
+	if !IsInternal(client) || !c.forwardsForAnother(r, client) {
 		return NoDoubt
 	}
 	if !c.Trusts(client) {
@@ -56,8 +56,11 @@ func (c *Finder) Doubt(r *http.Request, client netip.Addr) Doubt {
 	return NoDoubt // the proxy has written no valid address
 }
 
-// forwardsForAnother reports whether the forwarding headers of r name a client behind addr. r must have some.
+// forwardsForAnother reports whether the forwarding headers of r name a client behind addr.
 func (c *Finder) forwardsForAnother(r *http.Request, addr netip.Addr) bool {
+	if c.seemsDirect(r) {
+		return false
+	}
 	for _, header := range [...]forwardingHeader{c.header, xForwardedFor, forwarded, xRealIP} {
 		if isListed, hasClient := header.find(r.Header[header.name], addr); isListed {
 			return hasClient
