@@ -41,6 +41,7 @@ func begin(p *Pool, r *Request, stay time.Duration) (_ *Response, byItself bool,
 }
 
 func TestLoneCallerReadsItsResponseAndAvoidsClosedConnections(t *testing.T) {
+	testkit.SkipOnWindows(t, "direct connections")
 	t.Parallel()
 	for _, start := range []func(http.Handler) *httptest.Server{httptest.NewServer, httptest.NewTLSServer} {
 		server := start(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,14 +60,14 @@ func TestLoneCallerReadsItsResponseAndAvoidsClosedConnections(t *testing.T) {
 
 		// The first request of each round must connect, which a caller leaves to another goroutine.
 		for range 3 {
-			for _, hasConnection := range []bool{false, hasDirectConns, hasDirectConns} {
+			for _, hasConnection := range []bool{false, true, true} {
 				response, byItself, err := begin(p, post(), time.Minute)
 				if err != nil || string(response.Body) != "ann:secret x" || byItself != hasConnection {
 					t.Fatalf("%s: %+v, %v; read by the caller: %v", server.URL, response, err, byItself)
 				}
 			}
 			server.CloseClientConnections()
-			time.Sleep(50 * time.Millisecond) // for the close to arrive
+			testkit.Eventually(t, "the close to arrive", func() bool { return isReadable(p.endpoints[0].direct.idle[0].tcp.Conn) })
 		}
 	}
 }
