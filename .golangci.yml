@@ -24,7 +24,7 @@ linters:
     - wastedassign
   settings:
     exhaustive:
-      # This cannot be set for each type. The tests of internal/limits/properties/algos require every case
+      # This cannot be set for each type. The tests of limiter require every case
       # in a switch over limiter.Algorithm, even if it has a default.
       default-signifies-exhaustive: true
       ignore-constants: # these have the type limiter.Algorithm, but are kinds of records and slots

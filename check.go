@@ -3,7 +3,6 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -35,7 +34,7 @@ func (n *Node) Allow(ctx context.Context, policyName, key string) (d policy.Deci
 // AllowN is Allow with a cost. With 0 units it reports whether a request of cost 1 would pass,
 // and charges nothing.
 func (n *Node) AllowN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, n.Check, policy.Request{Policy: policyName, Key: key}, units)
+	return policy.DecideUnits(ctx, n.Check, policy.Request{Policy: policyName, Key: key}, units)
 }
 
 // Peek returns what Allow would, and charges nothing.

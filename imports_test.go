@@ -29,10 +29,10 @@ const (
 // The first line has only internal/base, so its helpers import nothing else of ours.
 const layers = `
 internal/base
-internal/invariants internal/timing internal/limits internal/resources/fairmemory internal/counter internal/durable internal/keyspace internal/web/httpsyntax internal/web/denial internal/web/requestinfo
-limiter ring internal/overload internal/latereply internal/limits/nodetable internal/limits/limitforms internal/counter/countercall internal/cost/tokenusage internal/monitor/listenerlabel
+internal/invariants internal/timing internal/limits limiter limiter/keyspace limiter limiter/keyspace internal/httpsyntax policy/denial internal/httpsyntax
+limiter ring internal/overload limiter limiter limiter limiter policy/tokenusage policy
 policy
-internal/access internal/backupfile internal/conceal internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/web internal/monitor/activity internal/monitor/auditlog internal/monitor/topkeys internal/serve/budget internal/serve/eviction
+internal/access internal/backupfile policy internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/web internal/monitor/activity internal/monitor/auditlog internal/monitor/topkeys internal/serve/budget internal/serve/eviction
 internal/cluster transport journal
 cluster
 internal/node client httpapi
@@ -50,7 +50,7 @@ cluster                    < transport journal policy
 transport                  < internal/cluster journal policy
 journal                    < transport policy internal/cluster/clustertypes internal/cluster/driver internal/cluster/fallback internal/cluster/hotkey internal/cluster/membership internal/cluster/overrides internal/cluster/ownership internal/cluster/reconcile internal/cluster/route
 internal/cluster/ledger    < internal/cluster/driver internal/cluster/membership
-internal/cluster/ownership < limiter ring internal/base internal/cluster internal/latereply internal/limits internal/overload internal/resources internal/timing/tick
+internal/cluster/ownership < limiter ring internal/base internal/cluster limiter internal/limits internal/overload internal/resources internal/timing/tick
 internal/cluster/route     < internal/cluster/driver internal/cluster/ownership
 internal/cluster/fallback  < internal/cluster/driver internal/cluster/ownership
 httpapi                    < internal/node cluster internal/cluster transport journal
@@ -63,9 +63,9 @@ ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 internal/cluster/membership < github.com/hashicorp/memberlist
 journal       < golang.org/x/sys
-internal/base/bom < golang.org/x/text
+internal/base/plaintext < golang.org/x/text
 internal/base/socket < golang.org/x/sys
-internal/base/suspend < golang.org/x/sys
+internal/base/uptime < golang.org/x/sys
 journal/internal/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
@@ -89,7 +89,7 @@ internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf git
 
 // pure packages take the time as an argument and start no goroutine.
 var pure = []string{
-	"limiter", "ring", "policy", "internal/counter", "internal/cluster/clustertime", "internal/cluster/hotkey", "internal/cluster/ownership",
+	"limiter", "ring", "policy", "limiter/keyspace", "internal/cluster/clustertime", "internal/cluster/hotkey", "internal/cluster/ownership",
 	"internal/cluster/overrides/replica", "internal/testkit/ownershipsim", "internal/node/durableshare/share",
 }
 

@@ -14,7 +14,7 @@ import (
 
 // mayCallNewTable has the patterns of the files that may create a table without package nodetable.
 var mayCallNewTable = []string{
-	"internal/limits/nodetable/nodetable.go",
+	"limiter/nodetable.go",
 
 	// These also cover the tables that do not forget.
 	"limiter/*_test.go",

@@ -3,7 +3,7 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/base/pasted"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -15,7 +15,7 @@ import (
 // An invalid query is a policy.ErrInput. If the counts of some keys cannot be read, it retries for
 // ten seconds and then fails; it never leaves them out. The same page can then be asked for again.
 func (n *Node) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.UsagePage, error) {
-	q.Key = pasted.Key(q.Key)
+	q.Key = plaintext.PastedKey(q.Key)
 	return n.impl().ListUsage(ctx, q)
 }
 

@@ -3,7 +3,6 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/policy"
@@ -46,7 +45,7 @@ func (n *Node) Wait(ctx context.Context, policyName, key string) (policy.Decisio
 // WaitN is Wait with a cost. With 0 units it waits until a request of cost 1 would pass, and
 // charges nothing.
 func (n *Node) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, n.WaitCheck, policy.Request{Policy: policyName, Key: key}, units)
+	return policy.DecideUnits(ctx, n.WaitCheck, policy.Request{Policy: policyName, Key: key}, units)
 }
 
 // WaitCheck is Wait for any request that Check accepts, such as one with named costs, attributes

@@ -7,8 +7,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -33,9 +31,9 @@ func (l *lab) take() error {
 	}
 	// No bucket refills, and so none expires, in the time that the takes simulate.
 	limit := &limiter.Limit{Name: "bench", Algorithm: limiter.TokenBucket, Count: 1000, Period: 24 * time.Hour}
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
+	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
 	now := time.Now().UnixNano()
-	call := limiter.Call{Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 1, Group: fairmemory.Group(limit.Name)}}}
+	call := limiter.Call{Charges: []limiter.Charge{{Limit: limit, Tag: limit.Tag(), Cost: 1, Group: limiter.Group(limit.Name)}}}
 	results := make([]limiter.Result, 1)
 	var failed error
 	takeEach := func(order []limiter.Subject) {

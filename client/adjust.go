@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -73,7 +73,7 @@ func (c *Client) postTarget(ctx context.Context, path string, a *policy.Adjustme
 			resent = true
 		}
 		if err != nil && resent && !errors.Is(err, policy.ErrInput) {
-			err = durable.MaybeApplied(err) // the node knows only its own attempt
+			err = limiter.MaybeApplied(err) // the node knows only its own attempt
 		}
 		if err != nil || answer.reply == nil || len(answer.reply.Missing) == 0 {
 			return answer, err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -100,7 +99,7 @@ func (c *Client) Allow(ctx context.Context, policyName, key string) (policy.Deci
 // AllowN is like Allow with a cost of units. If units is 0, it reports whether a request
 // of cost 1 would pass, and charges nothing.
 func (c *Client) AllowN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, c.Check, policy.Request{Policy: policyName, Key: key}, units)
+	return policy.DecideUnits(ctx, c.Check, policy.Request{Policy: policyName, Key: key}, units)
 }
 
 // Peek returns the decision that Allow would, without charging.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/internal/web/localcount"
 	"github.com/murmurate/murmurate/internal/web/remote"
@@ -45,7 +45,7 @@ type Client struct {
 	outlines outlines
 	denials  denialCache
 	flood    flood
-	meter    load.Meter // probes only when a call is late
+	meter    overload.Meter // probes only when a call is late
 	watching sync.Once
 
 	local         *localcount.Counters

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/bom"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
 const (
@@ -35,7 +35,7 @@ func (o *Options) readEnvironment() error {
 	if err != nil {
 		return fmt.Errorf("client: %s: cannot read the token: %w", tokenVariable, err)
 	}
-	token, err := bom.Decode(data)
+	token, err := plaintext.Decode(data)
 	if err != nil {
 		return fmt.Errorf("client: %s: cannot read the token: %w", tokenVariable, err)
 	}

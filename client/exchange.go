@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -185,7 +185,7 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 		c.flood.noteRefusal(x.sent)
 	}
 	if x.mayHaveChanged() && !errors.Is(x.reply.Err, policy.ErrInput) {
-		x.reply.Err = durable.MaybeApplied(x.reply.Err) // the node knows only its own attempt
+		x.reply.Err = limiter.MaybeApplied(x.reply.Err) // the node knows only its own attempt
 	}
 }
 

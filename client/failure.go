@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -134,7 +133,7 @@ func (c *Client) mode(r *policy.Request, plan *policy.Plan, cause error, deny bo
 		return policy.Local
 	case c.countsLocally(r):
 		return policy.Deny
-	case policyset.HasHardQuota(plan.Policy().Limits):
+	case policy.HasHardQuota(plan.Policy().Limits):
 		return policy.Deny // a client has no share, and no disk on which to record a durable limit's usage
 	}
 	return policy.Allow

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 )
 
 const (
@@ -104,7 +104,7 @@ func (f *flood) noteRefusal(sent time.Time) {
 
 // noteUnanswered records that a check has got no answer in a process with load l. If that is short of CPU,
 // the flood goes on.
-func (f *flood) noteUnanswered(l load.Load) {
+func (f *flood) noteUnanswered(l overload.Load) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if l.ShortOfCPU() && f.ongoingLocked() {

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -99,12 +99,12 @@ func TestFloodLastsWhileNodesAnswerAndChecksAreHeldBack(t *testing.T) {
 
 func TestFloodLastsWithoutAnswersWhileTheProcessIsStarved(t *testing.T) {
 	for name, row := range map[string]struct {
-		load              load.Load
+		load              overload.Load
 		nodesGone, goesOn bool
 	}{
-		"starved":                         {load: load.Load{Delay: load.MinDelay}, goesOn: true},
+		"starved":                         {load: overload.Load{Delay: overload.MinDelay}, goesOn: true},
 		"the nodes hang":                  {},
-		"starved, and the nodes are gone": {load: load.Load{Delay: load.MinDelay}, nodesGone: true},
+		"starved, and the nodes are gone": {load: overload.Load{Delay: overload.MinDelay}, nodesGone: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := refusedFlood()
@@ -132,7 +132,7 @@ func TestUnansweredChecksProlongTheFloodOfAStarvedClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refuseRound(&c.flood)
 		for range 2 * floodTimeouts {
-			c.meter.Probe(load.MinDelay)
+			c.meter.Probe(overload.MinDelay)
 			d, err := c.result(t.Context(), &exchange{err: &unavailableError{cause: context.DeadlineExceeded}})
 			if d.Allowed || !errors.Is(err, policy.ErrOverloaded) {
 				t.Fatalf("got %+v, %v; want a refusal for overload", d, err)
@@ -143,7 +143,7 @@ func TestUnansweredChecksProlongTheFloodOfAStarvedClient(t *testing.T) {
 }
 
 func TestCallersDeadlineInABusyProcessIsARefusal(t *testing.T) {
-	for _, delay := range []time.Duration{0, load.MinDelay} {
+	for _, delay := range []time.Duration{0, overload.MinDelay} {
 		c, err := New(Options{Addresses: []string{"http://127.0.0.1:1"}, FailureMode: FailOpen})
 		if err != nil {
 			t.Fatal(err)

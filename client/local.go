@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -33,7 +32,7 @@ func mayCountLocally(r *policy.Request, plan *policy.Plan) bool {
 	}
 	limits := plan.Policy().Limits
 	isBudget := func(l limiter.Limit) bool { return l.Unit == limiter.Money && !l.Soft }
-	return onCut != policy.Conserve && !policyset.HasHardQuota(limits) && !slices.ContainsFunc(limits, isBudget)
+	return onCut != policy.Conserve && !policy.HasHardQuota(limits) && !slices.ContainsFunc(limits, isBudget)
 }
 
 // countLocally gives x the reply of the client's own counters.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -49,9 +48,9 @@ func zeroSetting(l *limiter.Limit, setting string) string {
 		return "00:00"
 	case setting == "anchor" && (l.Calendar == limiter.Week || l.Calendar == limiter.Month || l.Calendar == limiter.Quarter):
 		return "1"
-	case setting == "burst" && algos.Of(l.Algorithm).Queues:
+	case setting == "burst" && l.Algorithm.Properties().Queues:
 		return "0"
-	case setting == "burst" && algos.Of(l.Algorithm).Bucket && l.Count > 0:
+	case setting == "burst" && l.Algorithm.Properties().Bucket && l.Count > 0:
 		spec := policy.SpecOf(l)
 		return spec.Get("count")
 	}

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -145,7 +145,7 @@ func TestCheckLostWithItsOwnerIsRefunded(t *testing.T) {
 		err    error
 		units  int64
 	}{
-		"lost between nodes": {false, latereply.ErrMaybeCharged, 0},
+		"lost between nodes": {false, limiter.ErrMaybeCharged, 0},
 		"lost by the client": {true, errors.New("not connected"), 0},
 		"no sign of a loss":  {false, errors.New("not connected"), 1},
 	} {

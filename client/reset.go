@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,7 +18,7 @@ import (
 //
 // It also clears the client's own counters, even if no node answers.
 func (c *Client) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	if p := policyset.Declared(ctx, policyName); p != nil {
+	if p := policy.Declared(ctx, policyName); p != nil {
 		// The caller is an httpapi.Limiter, which returns no decision.
 		return policy.Decision{}, c.resetLimiter(ctx, p, key)
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cost/unpriced"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -98,12 +97,12 @@ func (c *Client) settlePriced(call wire.Call) error {
 	if call.Request.Costs == nil || call.SkipUnpriced {
 		return c.persist(call)
 	}
-	skipped, err := unpriced.Skip(*call.Request.Costs, func(costs policy.Costs) error {
+	skipped, err := policy.SkipUnpriced(*call.Request.Costs, func(costs policy.Costs) error {
 		return c.persist(settlement(call.Token, 0, &costs))
 	})
 	if err == nil && len(skipped) > 0 {
 		if _, due := c.unpricedLog.Due(struct{}{}, time.Now()); due {
-			c.options.Logger.Warn(unpriced.Warning, "costs", skipped)
+			c.options.Logger.Warn(policy.UnpricedWarning, "costs", skipped)
 		}
 	}
 	return err

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -32,7 +31,7 @@ func (c *Client) Wait(ctx context.Context, policyName, key string) (policy.Decis
 // WaitN is like Wait with a cost of units. If units is 0, it waits until a request of
 // cost 1 would pass, and charges nothing.
 func (c *Client) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, c.WaitCheck, policy.Request{Policy: policyName, Key: key}, units)
+	return policy.DecideUnits(ctx, c.WaitCheck, policy.Request{Policy: policyName, Key: key}, units)
 }
 
 // WaitCheck is Wait for any request that Check takes.

@@ -6,7 +6,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/murmurate/murmurate/internal/conceal"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -52,10 +51,10 @@ func hide(secret *string) {
 // hideInPolicies returns a copy of policies without their secret values.
 func hideInPolicies(policies []Policy) []Policy {
 	policies = slices.Clone(policies)
-	conditions := make([]conceal.Conditions, len(policies))
+	conditions := make([]policy.ConcealConditions, len(policies))
 	for i := range policies {
 		p := &policies[i]
-		conditions[i] = conceal.Conditions{Match: &p.Match, Exempt: &p.Exempt, Covers: &p.Cooldown.Covers}
+		conditions[i] = policy.ConcealConditions{Match: &p.Match, Exempt: &p.Exempt, Covers: &p.Cooldown.Covers}
 		p.Webhook = p.Webhook.hidden()
 		p.Overrides = slices.Clone(p.Overrides)
 		for j := range p.Overrides {
@@ -63,7 +62,7 @@ func hideInPolicies(policies []Policy) []Policy {
 			hide(&p.Overrides[j].KeyPrefix)
 		}
 	}
-	conceal.Values(conditions, Hidden)
+	policy.ConcealValues(conditions, Hidden)
 	return policies
 }
 

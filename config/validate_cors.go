@@ -1,6 +1,6 @@
 package config
 
-import "github.com/murmurate/murmurate/internal/web/httpsyntax"
+import "github.com/murmurate/murmurate/internal/httpsyntax"
 
 // cors checks http.cors_origins.
 func (v *validator) cors() {

@@ -3,7 +3,6 @@ package config
 import (
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -44,7 +43,7 @@ func (v *validator) requireJWT(path, sources string) {
 // hasSource reports whether one of the alternatives in sources has the given kind.
 func hasSource(sources string, kind policy.KeyKind) bool {
 	for source := range strings.SplitSeq(sources, "|") {
-		if written, _, named := strings.Cut(sourcetext.Bare(source), ":"); named && written == string(kind) {
+		if written, _, named := strings.Cut(policy.BareSource(source), ":"); named && written == string(kind) {
 			return true
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/middleware"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // Limit returns middleware that admits each client at a rate such as "5/min", "100/15min" or

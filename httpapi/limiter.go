@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
-	"github.com/murmurate/murmurate/internal/web/policyset"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // LimiterNode is what a [Limiter] needs. *murmurate.Node and *client.Client implement it.
@@ -90,7 +88,7 @@ func (l *Limiter) Allow(ctx context.Context, key string) (policy.Decision, error
 // unit would pass, and charges nothing. If the limit can never hold that many, the denial's RetryAfter
 // is negative.
 func (l *Limiter) AllowN(ctx context.Context, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, l.node.Check, l.request(key), units)
+	return policy.DecideUnits(ctx, l.node.Check, l.request(key), units)
 }
 
 // Peek returns what Allow would, and charges nothing.
@@ -111,7 +109,7 @@ func (l *Limiter) Wait(ctx context.Context, key string) (policy.Decision, error)
 
 // WaitN is like Wait for several units. With 0 units it waits for room, and charges nothing.
 func (l *Limiter) WaitN(ctx context.Context, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, l.node.WaitCheck, l.request(key), units)
+	return policy.DecideUnits(ctx, l.node.WaitCheck, l.request(key), units)
 }
 
 // Reset gives key its whole limit again. Limiters with the same name keep the counters that they do
@@ -119,7 +117,7 @@ func (l *Limiter) WaitN(ctx context.Context, key string, units int64) (policy.De
 // the key may keep doing so for up to a second.
 func (l *Limiter) Reset(ctx context.Context, key string) error {
 	p := l.limit.inline.Policy()
-	_, err := l.node.Reset(policyset.Declare(ctx, p), p.Name, counterKey(key))
+	_, err := l.node.Reset(policy.Declare(ctx, p), p.Name, counterKey(key))
 	return err
 }
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // limitSettings are the options that a [Middleware] does not take.

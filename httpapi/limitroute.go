@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/web/middleware"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // limitedRoute is a handler inside a [Limit] without a name.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
@@ -51,16 +51,16 @@ func TestOverloadIsAnsweredBeforeTheCallerGivesUp(t *testing.T) {
 		}{
 			{"/v1/check", check, nil, half, ""},
 			{"/v1/check", check, []string{wire.TimeoutHeader, "100"}, 50 * time.Millisecond, ""},
-			{"/v1/check", check, []string{wire.TimeoutHeader, "60000"}, admission.MaxWait, ""},
+			{"/v1/check", check, []string{wire.TimeoutHeader, "60000"}, overload.MaxWait, ""},
 			{"/v1/check", check, []string{wire.TimeoutHeader, "-1"}, half, ""},
 			{"/v1/acquire", `{"policy":"jobs","key":"k"}`, nil, half, ""},
 			{"/v1/admit", admit, nil, half, `"status":503`},
 			{"/v1/admit/batch", `{"admissions":[` + admit + `]}`, nil, half, `"Retry-After"`},
-			{"/v1/check/batch", checks, nil, admission.MaxWait, "overloaded"},
+			{"/v1/check/batch", checks, nil, overload.MaxWait, "overloaded"},
 			{"/v1/check/batch", checks, []string{wire.TimeoutHeader, "1000"}, half, "overloaded"},
-			{"/v1/check/batch", checks, []string{"Connection", "keep-alive"}, admission.MaxWait, "overloaded"},
+			{"/v1/check/batch", checks, []string{"Connection", "keep-alive"}, overload.MaxWait, "overloaded"},
 			{"/gateway/timeout=1s", "", []string{"X-Forwarded-Uri", "/a"}, 425 * time.Millisecond, ""},
-			{"/a", "", nil, admission.MaxWait, ""},
+			{"/a", "", nil, overload.MaxWait, ""},
 		} {
 			began := time.Now()
 			w := httpapi.Serve(mux, http.MethodPost, c.path, c.body, c.headers...)

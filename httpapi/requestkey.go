@@ -5,8 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -64,9 +63,9 @@ func commonValue(values []string) string {
 	if len(values) == 0 {
 		return ""
 	}
-	first := httptext.TrimSpace(values[0]) // HTTP/1 has done so, HTTP/2 may not have
+	first := httpsyntax.TrimSpace(values[0]) // HTTP/1 has done so, HTTP/2 may not have
 	for _, other := range values[1:] {
-		if httptext.TrimSpace(other) != first {
+		if httpsyntax.TrimSpace(other) != first {
 			return ""
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 )
 
 const (
@@ -49,7 +49,7 @@ func linkOrCopy(from, to string) error {
 		return err
 	}
 	_, err = io.Copy(dst, src)
-	err = errors.Join(err, filesync.File(dst), dst.Close())
+	err = errors.Join(err, safefile.Sync(dst), dst.Close())
 	if err != nil {
 		return errors.Join(err, os.Remove(to))
 	}

@@ -8,8 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/murmurate/murmurate/internal/base/atomicfile"
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/journal/internal/boltfile"
 )
 
@@ -68,7 +67,7 @@ func examineOldFile(path string) (oldFile, error) {
 
 // installGuard replaces whatever is at path with the guard. After an error, path is unchanged.
 func installGuard(path string) error {
-	return atomicfile.Write(path, path+".tmp", boltfile.Guard())
+	return safefile.Write(path, path+".tmp", boltfile.Guard())
 }
 
 // writeSynced writes a file and syncs its content, but not its name.
@@ -78,5 +77,5 @@ func writeSynced(path string, content []byte) error {
 		return err
 	}
 	_, err = f.WriteAt(content, 0)
-	return errors.Join(err, filesync.File(f), f.Close())
+	return errors.Join(err, safefile.Sync(f), f.Close())
 }

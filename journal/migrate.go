@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/journal/internal/boltfile"
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
@@ -53,7 +53,7 @@ func prepare(dir string, log *slog.Logger) error {
 		return err
 	}
 
-	refusal, err := dirsync.Try(os.Open, dir)
+	refusal, err := safefile.TrySyncDir(os.Open, dir)
 	if err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func replaceOldFile(old string, records changes, damage error) (aside string, er
 	return aside, adoptDraft(dir)
 }
 
-func syncDir(dir string) error { return dirsync.Sync(os.Open, dir) }
+func syncDir(dir string) error { return safefile.SyncDir(os.Open, dir) }
 
 // syncParents makes the names of dir and its parents durable, since any of them
 // may be new. It stops at one that this process cannot have written to.

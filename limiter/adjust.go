@@ -2,8 +2,6 @@ package limiter
 
 import (
 	"slices"
-
-	"github.com/murmurate/murmurate/internal/durable"
 )
 
 // isAdjustment reports whether c is an Adjust that a node has made.
@@ -12,7 +10,7 @@ func (c *Call) isAdjustment() bool {
 }
 
 // adjust adds the Units of changes to the call's counters. It changes nothing if it returns ErrFull.
-func (s *shard) adjust(now Instant, call *Call, results []Result, changes []durable.Change) error {
+func (s *shard) adjust(now Instant, call *Call, results []Result, changes []DurableChange) error {
 	// The ledger recognizes a repeated adjustment, but a standby gets the ordinary counters before
 	// the ledger's record. After a failover between the two, only the call's ID in the table keeps a
 	// repeat from changing those counters again.
@@ -28,7 +26,7 @@ func (s *shard) adjust(now Instant, call *Call, results []Result, changes []dura
 }
 
 // adjustOrdinary changes the limits that are not durable.
-func (s *shard) adjustOrdinary(now Instant, call *Call, results []Result, changes []durable.Change) error {
+func (s *shard) adjustOrdinary(now Instant, call *Call, results []Result, changes []DurableChange) error {
 	// Only added units can need new entries, so make room for a call that has just those as its costs.
 	added := *call
 	added.Charges = slices.Clone(call.Charges)

@@ -3,8 +3,6 @@ package limiter
 import (
 	"fmt"
 	"strings"
-
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // Algorithm selects how a [Limit] counts. The zero value is invalid. The values are part of
@@ -57,7 +55,7 @@ func algorithmNames() string {
 // ParseAlgorithm returns the algorithm with the given configuration name.
 func ParseAlgorithm(name string) (Algorithm, bool) {
 	for a := TokenBucket; a.known(); a++ { // unlike Algorithms, this allocates nothing
-		if algos.Of(a).Name == name {
+		if a.Properties().Name == name {
 			return a, true
 		}
 	}
@@ -66,15 +64,15 @@ func ParseAlgorithm(name string) (Algorithm, bool) {
 
 // String returns the configuration name, such as "token_bucket".
 func (a Algorithm) String() string {
-	if name := algos.Of(a).Name; name != "" {
+	if name := a.Properties().Name; name != "" {
 		return name
 	}
 	return fmt.Sprintf("algorithm(%d)", uint8(a))
 }
 
-func (a Algorithm) known() bool { return algos.Of(a).Name != "" }
+func (a Algorithm) known() bool { return a.Properties().Name != "" }
 
-func (a Algorithm) isBucket() bool { return algos.Of(a).Bucket }
+func (a Algorithm) isBucket() bool { return a.Properties().Bucket }
 
 // Windowed reports whether a is [FixedWindow] or [Quota].
-func (a Algorithm) Windowed() bool { return algos.Of(a).Windowed }
+func (a Algorithm) Windowed() bool { return a.Properties().Windowed }

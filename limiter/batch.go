@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/batchnumber"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
@@ -58,7 +57,7 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 // batchRecordOf returns a record that marks call as charged, and whether the shard has charged
 // it before. call is a [ForReconcile] call, whose Hold carries its sequence and number.
 func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
-	number := batchnumber.FromHold(call.Hold)
+	number := BatchNumberOf(call.Hold)
 	record = batchRecord{
 		sequence: number.Sequence,
 		number:   number.Batch,

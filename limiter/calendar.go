@@ -4,8 +4,6 @@ import (
 	"math"
 	"time"
 	_ "time/tzdata" // for machines without a time zone database
-
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 )
 
 // maxOffset bounds how far a zone's clock is from UTC: RFC 8536 section 3.2
@@ -29,16 +27,16 @@ func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 	case Lifetime:
 		return minClock, LifetimeEnd
 	default:
-		if begins, ok := billinganchor.Of(l.Anchor); ok {
+		if begins, ok := CycleOf(l.Anchor); ok {
 			return dateWindow(wall, l.Calendar, begins, time.UTC)
 		}
-		begins := billinganchor.Start{Month: time.January, Day: l.Anchor, Time: l.timeOfDay()}
+		begins := CycleStart{Month: time.January, Day: l.Anchor, Time: l.timeOfDay()}
 		return dateWindow(wall, l.Calendar, begins, zone)
 	}
 }
 
 // dateWindow returns the day, week, month, quarter or year that contains wall. It reads begins in zone.
-func dateWindow(wall int64, c Calendar, begins billinganchor.Start, zone *time.Location) (start, end int64) {
+func dateWindow(wall int64, c Calendar, begins CycleStart, zone *time.Location) (start, end int64) {
 	// Finding the date of a day that starts at 06:00 is like finding it on a clock that is six
 	// hours slow. So subtract the shift first, and add it to the bounds again.
 	shift := int64(begins.Time)
@@ -146,7 +144,7 @@ func firstInstantAt(local int64, zone *time.Location) int64 {
 
 // dateBounds returns the start and end, as local times, of the day, week, month, quarter or year
 // that contains local.
-func dateBounds(local int64, c Calendar, begins billinganchor.Start) (from, to int64) {
+func dateBounds(local int64, c Calendar, begins CycleStart) (from, to int64) {
 	date := time.Unix(0, local).UTC()
 	year, month, day := date.Date()
 
@@ -168,7 +166,7 @@ func dateBounds(local int64, c Calendar, begins billinganchor.Start) (from, to i
 }
 
 // monthBounds is dateBounds for a window whose length is a number of months that divides a year.
-func monthBounds(date time.Time, length time.Month, begins billinganchor.Start) (from, to int64) {
+func monthBounds(date time.Time, length time.Month, begins CycleStart) (from, to int64) {
 	year, month, day := date.Date()
 	monthsIntoWindow := (month + 12 - begins.Month) % length
 	first := month - monthsIntoWindow

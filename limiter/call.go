@@ -3,10 +3,7 @@ package limiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // Instant is a clock reading in nanoseconds. A counter always uses the clock of the node
@@ -84,21 +81,21 @@ const (
 )
 
 // OfHold reports whether op requires [Call.Hold].
-func (op Op) OfHold() bool { return ops.Of(op).NeedsHold }
+func (op Op) OfHold() bool { return op.Properties().NeedsHold }
 
 // OfLease reports whether op requires [Call.Lease], the ID of a concurrency lease.
-func (op Op) OfLease() bool { return ops.Of(op).NeedsLease }
+func (op Op) OfLease() bool { return op.Properties().NeedsLease }
 
 // asksAdmission reports whether op is a new request, which the limits may deny.
-func (op Op) asksAdmission() bool { return ops.Of(op).Asks }
+func (op Op) asksAdmission() bool { return op.Properties().Asks }
 
 // mayCharge reports whether op can add to a counter, at once or when it is confirmed.
 func (op Op) mayCharge() bool {
-	return ops.Of(op).Charges || op == Hold || op == Settle || op == Adjust
+	return op.Properties().Charges || op == Hold || op == Settle || op == Adjust
 }
 
 // occupies reports whether op gives concurrency slots to a lease.
-func (op Op) occupies() bool { return ops.Of(op).Occupies }
+func (op Op) occupies() bool { return op.Properties().Occupies }
 
 // Charge is one limit of a [Call] and the cost to charge to it.
 type Charge struct {
@@ -212,15 +209,15 @@ type Call struct {
 	// Counter holds the operations of an Update, which run in order and as one step on the
 	// subject's plain counter. Each receives its own result, and has a placeholder in Charges.
 	// Other calls have none.
-	Counter []counter.Op
+	Counter []keyspace.CounterOp
 	// Program is what an Execute runs, and receives its outcome. Charges has one placeholder.
 	Program *keyspace.Program
 	// Stamp is what a node adds to a call with a durable limit. It may be nil. A Table ignores it.
-	Stamp *durable.Stamp
+	Stamp *Stamp
 }
 
 // isLate reports whether c completes an earlier call, so that its limits may be out of date.
-func (c *Call) isLate() bool { return ops.Of(c.Op).Corrects || c.Purpose == ForReconcile }
+func (c *Call) isLate() bool { return c.Op.Properties().Corrects || c.Purpose == ForReconcile }
 
 // Job is one call in a batch of independent calls, together with its outcome.
 type Job struct {

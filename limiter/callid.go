@@ -4,9 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 )
 
 // CallID identifies a call and its repeats on one subject. The caller makes it with a keyed
@@ -109,7 +106,7 @@ func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
 
 // runRepeat decides a call whose ID is known.
 func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
-	confirms := ops.Of(call.Op).Confirms
+	confirms := call.Op.Properties().Confirms
 	switch {
 	case !confirms && !known.matches(call):
 		// The ID has been reused for a different request, which the first charge does not cover.
@@ -173,7 +170,7 @@ func (s *shard) answerRepeat(now Instant, known *idRecord, call *Call, results [
 		r := &results[i]
 		r.admit(0)
 		r.Repeated = true
-		if algos.Of(call.Charges[i].Limit.Algorithm).Queues {
+		if call.Charges[i].Limit.Algorithm.Properties().Queues {
 			r.Delay = max(firstDelay-age, 0)
 		}
 		if known.flags&idReceipt != 0 && call.Receipt != (ReceiptID{}) {

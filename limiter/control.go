@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/keyspace"
+import "github.com/murmurate/murmurate/limiter/keyspace"
 
 // execute does what the keyspace.Control of an Execute asks for. s is the call's shard, and is locked.
 func (t *Table) execute(s *shard, now Instant, call *Call, results []Result) (err error) {

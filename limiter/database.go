@@ -1,8 +1,7 @@
 package limiter
 
 import (
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A fingerprint does not tell which Redis database a key is in, so each key is labeled for FLUSHDB.
@@ -13,16 +12,16 @@ func (e *slot) isRedisCounter() bool {
 }
 
 // labelCounter records the database of a plain counter, if the caller knows it.
-func (e *slot) labelCounter(database counter.Database) {
-	if database != counter.NoDatabase {
+func (e *slot) labelCounter(database keyspace.Database) {
+	if database != keyspace.NoDatabase {
 		e.pace = pace(database)
 	}
 }
 
 // labelValue records the database of a value, if the caller knows it.
-func (s *shard) labelValue(key Subject, database counter.Database) {
+func (s *shard) labelValue(key Subject, database keyspace.Database) {
 	v, found := s.findValue(key)
-	if found && database != counter.NoDatabase && v.database != uint8(database) {
+	if found && database != keyspace.NoDatabase && v.database != uint8(database) {
 		v.database = uint8(database)
 		s.setValue(key, v)
 		s.changes.addValue(key)
@@ -30,8 +29,8 @@ func (s *shard) labelValue(key Subject, database counter.Database) {
 }
 
 // flush deletes the Redis keys that match selects from one database, or from all.
-func (s *shard) flush(database counter.Database, match func(lo uint64) bool) {
-	all := database == counter.NoDatabase
+func (s *shard) flush(database keyspace.Database, match func(lo uint64) bool) {
+	all := database == keyspace.NoDatabase
 	for i := range s.slots.len() {
 		e := s.slots.at(i)
 		if !s.slots.full(i) || !e.isRedisCounter() {

@@ -5,8 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // EditCounters appends to dst an edited copy of a state that [Table.Copy] returned. It appends
@@ -82,7 +81,7 @@ func (c *editedCounter) read(r *reader) {
 	*c = editedCounter{key: key, life: time.Duration(life), extras: extras}
 
 	switch {
-	case !algos.Of(key.algorithm).KeepsList:
+	case !key.algorithm.Properties().KeepsList:
 		c.state = r.state(key.algorithm)
 	case key.algorithm == SlidingLog:
 		start := r.Rest

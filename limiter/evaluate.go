@@ -1,7 +1,5 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/limits/properties/algos"
-
 // state is a counter's usage. The zero value is an unused counter. The meaning of a, b and
 // c depends on the algorithm:
 //
@@ -61,7 +59,7 @@ func (l *Limit) params() params {
 	capacity := count
 	longest := int64(MaxPeriod)
 
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case algorithm.Queues:
 		longest = maxPeriod
 		capacity = min(max(l.Burst, 0), MaxCount) + 1 // the queue, and the unit that is being served

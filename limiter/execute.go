@@ -1,8 +1,7 @@
 package limiter
 
 import (
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // execute runs an Execute. It changes nothing if it returns ErrFull.
@@ -51,7 +50,7 @@ func (s *shard) loadKey(now Instant, key Subject) keyspace.Value {
 	if v := s.liveValue(now, key); v.Kind != keyspace.Missing {
 		return v
 	}
-	c, _ := s.loadCounter(now, slotKeyOf(key, counter.Tag))
+	c, _ := s.loadCounter(now, slotKeyOf(key, keyspace.CounterTag))
 	return keyspace.FromCounter(c).At(now.Wall)
 }
 
@@ -80,7 +79,7 @@ func (s *shard) readValues(now Instant, call *Call, results []Result) {
 // owner must count on the same copy as its scripts.
 func (s *shard) updateValue(now Instant, call *Call, results []Result, before keyspace.Value) {
 	if before.Kind != keyspace.Integer || call.Purpose == ForEstimate {
-		answerOps(call, results, counter.Result{NeedsProgram: true})
+		answerOps(call, results, keyspace.CounterResult{NeedsProgram: true})
 		return
 	}
 

@@ -2,7 +2,7 @@ package limiter
 
 import "fmt"
 
-// NewTestTable is nodetable.New, which this package cannot import. Only a test of what a table does
+// NewTestTable is NewNodeTable, which this package cannot import. Only a test of what a table does
 // without Forget calls NewTable.
 func NewTestTable(o TableOptions) *Table {
 	o.Forget = true

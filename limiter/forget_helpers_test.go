@@ -5,11 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // The groups of the tests of forgetting.
@@ -31,7 +28,7 @@ type crowd struct {
 
 func newCrowd(t testing.TB, maxKeys int, seed uint64) *crowd {
 	c := &crowd{t: t, random: rand.New(rand.NewPCG(seed, 62)), now: limiter.At(epoch)}
-	c.table = nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: min(maxKeys/8, 1024), Track: true})
+	c.table = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: min(maxKeys/8, 1024), Track: true})
 	c.replica = c.closedTable()
 	return c
 }
@@ -78,8 +75,8 @@ func (c *crowd) try(call *limiter.Call) (limiter.Result, error) {
 	results := make([]limiter.Result, 1)
 	if charge := &call.Charges[0]; charge.Limit.Durable {
 		w := c.table.Window(charge.ID(call.Subject))
-		changes := []durable.Change{{Counter: durable.Counter{Used: w.Used, End: w.End}}}
-		err := c.table.DoPinned(c.now, call, results, durable.First, changes)
+		changes := []limiter.DurableChange{{DurableCounter: limiter.DurableCounter{Used: w.Used, End: w.End}}}
+		err := c.table.DoPinned(c.now, call, results, limiter.FirstAttempt, changes)
 		return results[0], err
 	}
 	err := c.table.Do(c.now, call, results)
@@ -129,7 +126,7 @@ func (c *crowd) add(o limiter.Origin, group uint32, key limiter.Subject, n int64
 	call := c.call(ruleOf(group, limiter.SlidingWindow, 1), key)
 	call.Op = limiter.Update
 	call.Charges[0].Origin = o
-	call.Counter = []counter.Op{{Kind: counter.Add, Value: n}}
+	call.Counter = []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: n}}
 	_, err := c.try(call)
 	return call.Counter[0].Result.Value, err
 }
@@ -145,7 +142,7 @@ func (c *crowd) usage(group uint32) limiter.GroupUsage {
 
 // replicate sends the table's changes to the replica, as edits or as whole lists.
 func (c *crowd) replicate() {
-	c.table.Flush(c.now, tableflush.Flush{
+	c.table.Flush(c.now, limiter.FlushOptions{
 		TakesEdits: func(partition int) bool { return partition%4 != 0 },
 		Visit:      func(partition int, state []byte) { c.must(c.replica.Update(c.now, partition, state)) },
 	})

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -245,7 +244,7 @@ func TestConcurrentFloodIsNeverRefused(t *testing.T) {
 func BenchmarkFullTable(b *testing.B) {
 	const maxKeys = 500_000
 	before := liveHeap()
-	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys})
 	call := &limiter.Call{Charges: []limiter.Charge{ruleOf(apiGroup, limiter.TokenBucket, 1e9).Charge}}
 	results := make([]limiter.Result, 1)
 	takeKey := func(i int) {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -78,7 +77,7 @@ func FuzzAnyNumbers(f *testing.F) {
 		options := limiter.TableOptions{MaxKeys: 2 + 8*int(align%2)} // with 2, one log fills the table
 		table := limiter.NewTable(options)
 		if forget {
-			table = nodetable.New(options)
+			table = limiter.NewNodeTable(options)
 		}
 		good := &limiter.Limit{Algorithm: limiter.SlidingLog, Count: 5, Period: limiter.MaxPeriod}
 		start := do(t, table, min(at, 0), callOf(limiter.Take, testSubject, good, 3))

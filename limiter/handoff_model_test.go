@@ -10,7 +10,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -157,8 +156,8 @@ func (m *handoffModel) update() (err error) {
 	return err
 }
 
-func asEdits(visit func(p int, state []byte)) tableflush.Flush {
-	return tableflush.Flush{Visit: visit, TakesEdits: func(int) bool { return true }}
+func asEdits(visit func(p int, state []byte)) limiter.FlushOptions {
+	return limiter.FlushOptions{Visit: visit, TakesEdits: func(int) bool { return true }}
 }
 
 // call returns a new call, or a follow-up to an earlier one.

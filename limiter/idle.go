@@ -3,7 +3,7 @@ package limiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // Redis keys without an expiry would fill any table in the end. So when their room runs low, sweeps
@@ -49,7 +49,7 @@ func (t *Table) evictIdle(s *shard, now Instant, from, n int) (evicted int) {
 	}
 
 	cutoff := (time.Duration(now.Wall) - limit).Milliseconds()
-	evictable := func(lo uint64, key counter.State) bool {
+	evictable := func(lo uint64, key keyspace.CounterState) bool {
 		lastUse, hasNoExpiry := key.LastUse(now.Wall)
 		idle := hasNoExpiry && lastUse < cutoff
 
@@ -76,7 +76,7 @@ func (t *Table) evictIdle(s *shard, now Instant, from, n int) (evicted int) {
 }
 
 // evictValues evicts from a random sample of the values. The more it finds, the longer it goes on.
-func (s *shard) evictValues(evictable func(lo uint64, key counter.State) bool) (evicted int) {
+func (s *shard) evictValues(evictable func(lo uint64, key keyspace.CounterState) bool) (evicted int) {
 	examined := 0
 	for key, v := range s.allValues() {
 		if evictable(key.Lo, v.Counter()) {

@@ -6,11 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // useKept adds 1 to a key without an expiry, and returns the sum. Odd keys are values, and even
@@ -18,8 +16,8 @@ import (
 func (v *valueTable) useKept(key uint64) (sum int64, err error) {
 	results := make([]limiter.Result, 1)
 	if key%2 == 0 {
-		add := counter.Op{Kind: counter.Add, Value: 1, MaxLife: counter.Forever}
-		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: key}, []counter.Op{add})
+		add := keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1, MaxLife: keyspace.Forever}
+		call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: key}, []keyspace.CounterOp{add})
 		err = v.Do(v.now, &call, results)
 		return call.Counter[0].Result.Value, err
 	}
@@ -28,8 +26,8 @@ func (v *valueTable) useKept(key uint64) (sum int64, err error) {
 		*value = intValue(sum)
 		return true
 	})
-	program := &keyspace.Program{Keys: []uint64{key}, MaxLife: counter.Forever, Runner: add}
-	err = v.Do(v.now, new(countercall.Execute(0, program)), results)
+	program := &keyspace.Program{Keys: []uint64{key}, MaxLife: keyspace.Forever, Runner: add}
+	err = v.Do(v.now, new(limiter.NewExecute(0, program)), results)
 	return sum, err
 }
 
@@ -69,7 +67,7 @@ func TestKeysWithoutAnExpiryOutlastYearsAndFloods(t *testing.T) {
 	v.Sweep(v.wait(3*365*24*time.Hour).now, math.MaxInt)
 	v.wantKept(2, 0, 1)
 
-	expiring := keyspace.Value{Kind: keyspace.Integer, Expires: true, End: v.now.Wall/1e6 + counter.Forever}
+	expiring := keyspace.Value{Kind: keyspace.Integer, Expires: true, End: v.now.Wall/1e6 + keyspace.Forever}
 	v.set(expiring).wait(23 * time.Hour)
 	var err error
 	for key := range uint64(1000) {

@@ -1,7 +1,5 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/limits/properties/ops"
-
 // A table that forgets can always make room for an ordinary entry. Only kept entries are refused.
 //
 // They share MaxKeys, whatever the ordinary entries take. One group can fill that room, so each
@@ -153,7 +151,7 @@ func (s *shard) reserveForCall(now Instant, call *Call, n int) bool {
 
 	if s.mayLackRoom(call) {
 		need := s.keptNeedOf(now, call)
-		promised := ops.Of(call.Op).Confirms && s.entriesOfHold(now, call) > 0
+		promised := call.Op.Properties().Confirms && s.entriesOfHold(now, call) > 0
 		if !promised && !b.fits(need) {
 			return false
 		}

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -101,7 +99,7 @@ func TestLoadedCountersLeaveTheReserve(t *testing.T) {
 	c := newCrowd(t, 800, 1)
 	api := durableRule(apiGroup)
 	for range 2000 {
-		c.table.Pin(c.now, api.ID(c.key()), durable.Counter{Group: apiGroup, Used: 1, End: 2 * epoch})
+		c.table.Pin(c.now, api.ID(c.key()), limiter.DurableCounter{Group: apiGroup, Used: 1, End: 2 * epoch})
 	}
 	if keys := c.fill(api); len(keys) > 0 {
 		t.Errorf("a group beyond MaxKeys got %d more keys", len(keys))
@@ -123,7 +121,7 @@ func TestFullGroupCountsWhatItOwes(t *testing.T) {
 	c.admit(held)
 
 	customer := c.call(api, c.key())
-	c.must(c.table.DoPinned(c.now, customer, make([]limiter.Result, 1), durable.First, []durable.Change{{HasRoom: true}}))
+	c.must(c.table.DoPinned(c.now, customer, make([]limiter.Result, 1), limiter.FirstAttempt, []limiter.DurableChange{{HasRoom: true}}))
 
 	served := c.call(ruleOf(apiGroup, limiter.TokenBucket, 4), c.key())
 	served.Op = limiter.Confirm
@@ -161,7 +159,7 @@ func TestRedisKeepsItsRoomInAFlood(t *testing.T) {
 func TestRefusedConservedCallChargesNothing(t *testing.T) {
 	t.Parallel()
 	const count = 100
-	table := nodetable.New(limiter.TableOptions{MaxKeys: 4})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 4})
 	bucket := perHour(count)
 	log := &limiter.Limit{Name: "log", Algorithm: limiter.SlidingLog, Count: count, Period: time.Hour}
 	both := callOf(limiter.Take, testSubject, bucket, 1)

@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
-
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // Align says where the windows of a [FixedWindow] or [Quota] begin. Its values are part of
@@ -188,9 +185,9 @@ func (l *Limit) Validate() error {
 
 	countsDays := l.Calendar >= Day && l.Calendar != Lifetime
 	switch {
-	case billinganchor.Is(l.Anchor):
+	case IsCycle(l.Anchor):
 		check(countsDays, errAnchor)
-		check(l.Calendar != Week || billinganchor.Day(l.Anchor) <= 7, errWeekday)
+		check(l.Calendar != Week || AnchorDay(l.Anchor) <= 7, errWeekday)
 	case l.Calendar == Week:
 		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
 	case l.Anchor != 0:
@@ -224,7 +221,7 @@ func (l *Limit) Billed() bool { return l.Soft || l.Unit == Money || l.Calendar =
 // Capacity returns the most units that l can admit at once. A call that costs more is
 // always denied, unless l is Soft. The capacity is 0 if Count is 0.
 func (l *Limit) Capacity() int64 {
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case l.Count == 0:
 		return 0
 	case algorithm.Queues:

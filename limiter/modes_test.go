@@ -1,11 +1,10 @@
 package limiter_test
 
 import (
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // tablesOfBothModes returns a node's table, and one that does not forget.
 func tablesOfBothModes(o limiter.TableOptions) []*limiter.Table {
-	return []*limiter.Table{nodetable.New(o), limiter.NewTable(o)}
+	return []*limiter.Table{limiter.NewNodeTable(o), limiter.NewTable(o)}
 }

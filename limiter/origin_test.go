@@ -6,9 +6,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/testkit"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // filler makes the i-th call of a caller who wants to fill a table. The calls are conserved, so that
@@ -28,8 +27,8 @@ func fillers() map[string]filler {
 	}
 	set := func(o limiter.Origin) filler {
 		return filler{o, func(i int) *limiter.Call {
-			expiry := counter.Expiry{When: counter.After, Millis: year.Milliseconds()}
-			call := countercall.New(o, subject(i), []counter.Op{{Kind: counter.Set, Value: 1, Expiry: expiry}})
+			expiry := keyspace.Expiry{When: keyspace.ExpireAfter, Millis: year.Milliseconds()}
+			call := limiter.NewUpdate(o, subject(i), []keyspace.CounterOp{{Kind: keyspace.OpSet, Value: 1, Expiry: expiry}})
 			call.Conserve = true
 			return &call
 		}}

@@ -5,9 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 )
 
 // A node's ledger stores and replicates the durable counters. The owner's table has a copy of each,
@@ -20,7 +18,7 @@ import (
 
 // Pin sets a durable counter, unless ordinary calls have counted more. It may take the table beyond
 // MaxKeys. It is for the node's ledger, and cannot be used outside this module.
-func (t *Table) Pin(now Instant, id CounterID, c durable.Counter) {
+func (t *Table) Pin(now Instant, id CounterID, c DurableCounter) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -36,9 +34,9 @@ func (t *Table) Remove(id CounterID) {
 }
 
 // pin implements Pin. It returns the counter's slot, or nil if it is unused.
-func (s *shard) pin(now Instant, id CounterID, group uint32, c durable.Counter) *slot {
+func (s *shard) pin(now Instant, id CounterID, group uint32, c DurableCounter) *slot {
 	if c.End <= now.Wall {
-		c = durable.Counter{}
+		c = DurableCounter{}
 	}
 	unusedInLedger := c.End == 0
 
@@ -90,7 +88,7 @@ func (c *Charge) isPinned() bool {
 // changes has an element for each charge. For a durable limit, it passes the ledger's counter in,
 // and receives the counter after the call. A Settle changes only the durable limits.
 // DoPinned cannot be used outside this module.
-func (t *Table) DoPinned(now Instant, call *Call, results []Result, attempt durable.Attempt, changes []durable.Change) error {
+func (t *Table) DoPinned(now Instant, call *Call, results []Result, attempt Attempt, changes []DurableChange) error {
 	if err := call.validate(len(results)); err != nil {
 		return err
 	}
@@ -107,7 +105,7 @@ func (t *Table) DoPinned(now Instant, call *Call, results []Result, attempt dura
 }
 
 // doPinned locks the subject's shard and decides a validated call for DoPinned.
-func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt durable.Attempt, changes []durable.Change) (err error) {
+func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt Attempt, changes []DurableChange) (err error) {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
@@ -134,7 +132,7 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	switch {
 	case call.Op == Adjust:
 		err = s.adjust(now, call, results, changes)
-	case ops.Of(call.Op).Corrects:
+	case call.Op.Properties().Corrects:
 		s.correctPinned(now, call, results, changes)
 	case chains != nil && call.Purpose != ForReconcile:
 		// A reconciled call is excluded because the ledger divides its cost among the chain's limits.
@@ -150,7 +148,7 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 
 // loadPinned sets the call's durable counters from changes. It leaves each counter's usage before
 // the call in changes, from which readPinned computes what the call has charged.
-func (s *shard) loadPinned(now Instant, call *Call, changes []durable.Change) {
+func (s *shard) loadPinned(now Instant, call *Call, changes []DurableChange) {
 	s.pinning = true
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -159,7 +157,7 @@ func (s *shard) loadPinned(now Instant, call *Call, changes []durable.Change) {
 		}
 
 		s.hasRoom = s.hasRoom || changes[i].HasRoom
-		e := s.pin(now, c.ID(call.Subject), c.Group, changes[i].Counter)
+		e := s.pin(now, c.ID(call.Subject), c.Group, changes[i].DurableCounter)
 		if e == nil {
 			changes[i].Used = 0
 			continue
@@ -175,7 +173,7 @@ func (s *shard) loadPinned(now Instant, call *Call, changes []durable.Change) {
 
 // readPinned copies the call's durable counters to changes after the call has run. It also pins
 // them again, because charging a counter unpins it.
-func (s *shard) readPinned(call *Call, changes []durable.Change) {
+func (s *shard) readPinned(call *Call, changes []DurableChange) {
 	s.pinning = false
 	s.hasRoom = false
 	for i := range call.Charges {
@@ -184,13 +182,13 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 			continue
 		}
 
-		var after durable.Counter
+		var after DurableCounter
 		if at := s.find(call.Subject, c); at >= 0 {
 			e := s.slots.at(at)
 			e.flags = e.flags&^dirty | pinned
-			after = durable.Counter{Used: e.state.a, End: e.state.b, Reports: e.state.c}
+			after = DurableCounter{Used: e.state.a, End: e.state.b, Reports: e.state.c}
 		}
-		changes[i] = durable.Change{Counter: after, Units: after.Used - changes[i].Used}
+		changes[i] = DurableChange{DurableCounter: after, Units: after.Used - changes[i].Used}
 	}
 
 	if invariants.Enabled {
@@ -201,7 +199,7 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 
 // correctPinned applies a Settle, a Refund or an Adjust, by adding the Units of changes to the
 // durable counters. A full table does not stop it, because the units are spent already.
-func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes []durable.Change) {
+func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes []DurableChange) {
 	if call.Op == Refund {
 		// A standby that has taken over may lack the charge, and would refund another call's units.
 		lacksCharge := call.Conserve && call.ID != (CallID{}) && s.findID(now, call) == nil
@@ -243,19 +241,19 @@ func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes
 
 // runPinned decides a call that is not a Settle, a Refund or an Adjust. If attempt and the table's
 // own records disagree about whether the call was charged before, attempt wins.
-func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Result, attempt durable.Attempt) error {
-	confirms := ops.Of(call.Op).Confirms
+func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Result, attempt Attempt) error {
+	confirms := call.Op.Properties().Confirms
 
 	// An owner of release 0.3 may have charged this reconciled call before it wrote its last
 	// snapshot. It had no ledger, so only the table's batch record shows that.
 	chargedBeforeUpgrade := confirms && call.Purpose == ForReconcile && s.isConfirmed(now, partition, call)
-	if attempt == durable.Repeat || chargedBeforeUpgrade {
+	if attempt == RepeatedAttempt || chargedBeforeUpgrade {
 		return s.repeatPinned(now, partition, call, results)
 	}
 
 	// The table may remember an attempt that the ledger has since rolled back. Those records would
 	// make this attempt pass without a charge.
-	if attempt == durable.First {
+	if attempt == FirstAttempt {
 		s.forgetID(now, call)
 		if confirms && s.holds != nil {
 			delete(s.holds.ended, call.Hold)
@@ -294,7 +292,7 @@ func (s *shard) repeatPinned(now Instant, partition uint, call *Call, results []
 		if err != nil || anyDenied(results) {
 			return err
 		}
-	case ops.Of(call.Op).Confirms:
+	case call.Op.Properties().Confirms:
 		// The earlier attempt was charged, so this attempt's hold is not needed.
 		s.cancel(now, call, results)
 	}

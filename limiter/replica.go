@@ -5,8 +5,6 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
-
-	"github.com/murmurate/murmurate/internal/limits/tableflush"
 )
 
 // Copy returns a partition's encoded state like [Table.Withdraw], but leaves the partition
@@ -36,12 +34,12 @@ func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (
 // Changed is cheap when nothing has changed. It must not be called concurrently with
 // itself. It holds no lock while it calls visit, which may retain the state.
 func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
-	t.Flush(now, tableflush.Flush{Visit: visit})
+	t.Flush(now, FlushOptions{Visit: visit})
 }
 
 // Flush is like [Table.Changed], but can close a partition, and report edits in place of whole
 // lists and values. It is for the node's replication, and cannot be used outside this module.
-func (t *Table) Flush(now Instant, f tableflush.Flush) {
+func (t *Table) Flush(now Instant, f FlushOptions) {
 	if f.Closes {
 		t.flushAndClose(now, &f)
 		return
@@ -74,7 +72,7 @@ func (t *Table) Flush(now Instant, f tableflush.Flush) {
 }
 
 // flushAndClose closes f.Partition and reports the changes of its shard.
-func (t *Table) flushAndClose(now Instant, f *tableflush.Flush) {
+func (t *Table) flushAndClose(now Instant, f *FlushOptions) {
 	if !t.partitions.exists(f.Partition) {
 		return
 	}
@@ -177,7 +175,7 @@ func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
 
 // flushChanges passes a shard's pending changes to f.Visit. If f closes a partition, that happens
 // under the same lock that collects the changes.
-func (t *Table) flushChanges(now Instant, s *shard, f *tableflush.Flush, buffers *changeBuffers) {
+func (t *Table) flushChanges(now Instant, s *shard, f *FlushOptions, buffers *changeBuffers) {
 	s.mu.Lock()
 	now = t.advance(s, now)
 	buffers.used = 0

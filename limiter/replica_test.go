@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -126,7 +125,7 @@ func TestStateKeepsChanges(t *testing.T) {
 
 // flushAndClose closes a partition, and passes its last changes to visit.
 func flushAndClose(table *limiter.Table, now limiter.Instant, partition int, visit func(int, []byte)) {
-	table.Flush(now, tableflush.Flush{Visit: visit, Closes: true, Partition: partition})
+	table.Flush(now, limiter.FlushOptions{Visit: visit, Closes: true, Partition: partition})
 }
 
 // Every call is either in the last changes or refused.

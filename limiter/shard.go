@@ -51,7 +51,7 @@ type shardFields struct {
 
 	loading bool // it merges a whole partition
 	pinning bool // it is a DoPinned
-	hasRoom bool // it must not be refused; see durable.Change.HasRoom
+	hasRoom bool // it must not be refused; see DurableChange.HasRoom
 }
 
 // peek evaluates every limit of call without charging it, and reports whether all admit it.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 )
 
 // holdsOn returns the subject's open holds, after removing expired ones.
@@ -149,7 +148,7 @@ func newHold(now Instant, call *Call) hold {
 
 // lostHold reports whether call confirms a hold that has expired, or that this table never had.
 func (s *shard) lostHold(now Instant, call *Call) bool {
-	if !ops.Of(call.Op).Confirms {
+	if !call.Op.Properties().Confirms {
 		return false
 	}
 

@@ -2,8 +2,6 @@ package limiter
 
 import (
 	"time"
-
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 )
 
 // Part returns k/n of l: the limit that k of n members may spend together. However the
@@ -40,7 +38,7 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 		return part, part.Count > 0
 	}
 
-	queues := algos.Of(l.Algorithm).Queues
+	queues := l.Algorithm.Properties().Queues
 	burst := l.Burst
 	if !queues {
 		burst = l.Capacity()
@@ -78,7 +76,7 @@ func stretchPeriod(period time.Duration, n int) time.Duration {
 func (l *Limit) WindowEnd(now Instant) time.Duration {
 	wall := now.clamp().Wall
 	period := int64(l.params().period)
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case algorithm.Windowed:
 		return time.Duration(l.windowEnd(wall) - wall)
 	case algorithm.Fades:

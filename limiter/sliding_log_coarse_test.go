@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -204,7 +203,7 @@ func TestLargeLogEntriesSurviveEncoding(t *testing.T) {
 
 func TestCompactingLogsReleasesTheirSpareBlocks(t *testing.T) {
 	t.Parallel()
-	table := nodetable.New(limiter.TableOptions{})
+	table := limiter.NewNodeTable(limiter.TableOptions{})
 	l := logOf(limiter.MaxCount)
 	take(t, table, l, 0, 1e6)
 	for at := logStep; at <= logPeriod; at += logStep {
@@ -224,7 +223,7 @@ func BenchmarkCoarseLogMemory(b *testing.B) {
 	const keys, calls = 20, 50_000
 	for _, count := range []int64{50_000, 10_000_000, limiter.MaxCount} {
 		b.Run(fmt.Sprint("count=", count), func(b *testing.B) {
-			table := nodetable.New(limiter.TableOptions{})
+			table := limiter.NewNodeTable(limiter.TableOptions{})
 			call := callOf(limiter.Take, testSubject, logOf(count), count/calls)
 			results := make([]limiter.Result, 1)
 			before := liveHeap()

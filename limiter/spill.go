@@ -3,8 +3,6 @@ package limiter
 import (
 	"slices"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/durable"
 )
 
 // A chain of limits is decided as one limit: its first, with the room of the others added to its
@@ -13,7 +11,7 @@ import (
 
 // SpillChains returns the limits of c that are linked by [Limit.SpillTo], or nil if there are none.
 // It is for the node's own use.
-func (c *Call) SpillChains() []durable.Chain {
+func (c *Call) SpillChains() []SpillChain {
 	for i := range c.Charges {
 		if l := c.Charges[i].Limit; l != nil && l.SpillTo != "" {
 			return c.findChains()
@@ -23,7 +21,7 @@ func (c *Call) SpillChains() []durable.Chain {
 }
 
 // findChains implements SpillChains. A chain lists indexes of c.Charges, in the order in which they are spent.
-func (c *Call) findChains() (chains []durable.Chain) {
+func (c *Call) findChains() (chains []SpillChain) {
 	next := make([]int, len(c.Charges)) // the charge that each one spills to, or -1
 	isTarget := make([]bool, len(c.Charges))
 	for i := range c.Charges {
@@ -42,7 +40,7 @@ func (c *Call) findChains() (chains []durable.Chain) {
 		if isTarget[first] || next[first] < 0 {
 			continue
 		}
-		var chain durable.Chain
+		var chain SpillChain
 		for i := first; i >= 0; i = next[i] {
 			chain = append(chain, i)
 		}
@@ -63,11 +61,11 @@ func (c *Charge) spillsTo(other Charge) bool {
 }
 
 // runSpilling is runPinned for a call with chains.
-func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []durable.Chain, results []Result, attempt durable.Attempt) error {
+func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []SpillChain, results []Result, attempt Attempt) error {
 	usedBefore := make([]int64, len(call.Charges))
 	room := func(i int) int64 {
 		l := call.Charges[i].Limit
-		return durable.Room(l.Count, usedBefore[i], l.Soft)
+		return SpillRoom(l.Count, usedBefore[i], l.Soft)
 	}
 
 	// Decide a copy of the call, in which the first limit of each chain has the room of all.
@@ -108,7 +106,7 @@ func (s *shard) openWindow(now Instant, subject Subject, c *Charge) state {
 
 // poolChain gives the first limit of a chain, which has the given usage, the room of all. The others
 // then neither charge nor deny.
-func poolChain(charges []Charge, chain durable.Chain, used int64, room func(i int) int64) {
+func poolChain(charges []Charge, chain SpillChain, used int64, room func(i int) int64) {
 	first := chain[0]
 	pool := *charges[first].Limit
 
@@ -132,7 +130,7 @@ func poolChain(charges []Charge, chain durable.Chain, used int64, room func(i in
 
 // moveOverflow divides a charge that the first limit of a chain has taken in full. It charges each
 // later limit its element of parts, and refunds their sum to the first.
-func (s *shard) moveOverflow(now Instant, call *Call, chain durable.Chain, parts []int64) {
+func (s *shard) moveOverflow(now Instant, call *Call, chain SpillChain, parts []int64) {
 	if !s.slots.hasRoom(len(chain)) {
 		s.rebuild(now, len(chain))
 	}
@@ -157,7 +155,7 @@ func (s *shard) moveOverflow(now Instant, call *Call, chain durable.Chain, parts
 
 // describeChain gives each limit of a chain a result with its own usage. Whether the call is
 // admitted, and when to retry it, is the same in all of them.
-func (s *shard) describeChain(now Instant, call *Call, chain durable.Chain, results []Result) {
+func (s *shard) describeChain(now Instant, call *Call, chain SpillChain, results []Result) {
 	pool := results[chain[0]]
 	for _, i := range chain {
 		c := &call.Charges[i]
@@ -190,7 +188,7 @@ func (s *shard) describeChain(now Instant, call *Call, chain durable.Chain, resu
 }
 
 // waitForRoom returns the time until enough limits of a chain have reset to admit its cost, or Never.
-func waitForRoom(call *Call, chain durable.Chain, results []Result) time.Duration {
+func waitForRoom(call *Call, chain SpillChain, results []Result) time.Duration {
 	cost := max(call.Charges[chain[0]].Cost, 1)
 	if cost > MaxCount {
 		return Never
@@ -213,7 +211,7 @@ func waitForRoom(call *Call, chain durable.Chain, results []Result) time.Duratio
 			if results[i].ResetAfter <= wait {
 				used = 0
 			}
-			room += durable.Room(l.Count, used, l.Soft)
+			room += SpillRoom(l.Count, used, l.Soft)
 		}
 		if room >= cost {
 			return wait
@@ -223,7 +221,7 @@ func waitForRoom(call *Call, chain durable.Chain, results []Result) time.Duratio
 }
 
 // relieveChains lets refunded credits end the cooldown of their chain, which its first limit has.
-func (s *shard) relieveChains(call *Call, changes []durable.Change) {
+func (s *shard) relieveChains(call *Call, changes []DurableChange) {
 	for _, chain := range call.SpillChains() {
 		for _, i := range chain[1:] {
 			if units := changes[i].Units; units < 0 {

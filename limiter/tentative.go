@@ -3,8 +3,6 @@ package limiter
 import (
 	"slices"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/limits/tentativeroom"
 )
 
 // A tentative charge is an ordinary one that its request may still take back; see [Call.Tentative].
@@ -55,7 +53,7 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 	// Close to a limit, units that are later taken back could make the limit deny other calls.
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		accepted = accepted && tentativeroom.Enough(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
+		accepted = accepted && HasTentativeRoom(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
 	}
 
 	if accepted {

@@ -2,8 +2,6 @@ package limiter
 
 import (
 	"slices"
-
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 )
 
 // In release 0.7, a key's inline limits without a name shared a counter if their algorithm and period were the
@@ -14,7 +12,7 @@ import (
 const unnamed = "inline"
 
 // unnamedGroup is the Group of the charges of those limits.
-var unnamedGroup = fairmemory.Group(unnamed)
+var unnamedGroup = Group(unnamed)
 
 // sharedTag returns the tag that release 0.7 gave to c's counter.
 func (c *Charge) sharedTag() uint64 {

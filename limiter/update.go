@@ -5,9 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/limits/batchnumber"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
@@ -23,7 +21,7 @@ const (
 	counterMark = 0x05a5a5a5 << 32
 )
 
-func packCounter(c counter.State) state {
+func packCounter(c keyspace.CounterState) state {
 	upper := (c.Value >> 32) & math.MaxUint32
 	lower := c.Value & math.MaxUint32
 	s := state{a: c.End, b: counterMark | upper, c: lower << 1}
@@ -33,8 +31,8 @@ func packCounter(c counter.State) state {
 	return s
 }
 
-func unpackCounter(s state) counter.State {
-	return counter.State{Value: (s.b << 32) | (s.c >> 1), End: s.a, Expires: s.c&1 != 0}
+func unpackCounter(s state) keyspace.CounterState {
+	return keyspace.CounterState{Value: (s.b << 32) | (s.c >> 1), End: s.a, Expires: s.c&1 != 0}
 }
 
 // isCounter reports whether s holds a plain counter, rather than a real sliding window.
@@ -58,7 +56,7 @@ func (c *Call) validateUpdate(results int) error {
 
 // update runs an Update. A numbered [ForReconcile] call is applied only once.
 func (s *shard) update(now Instant, partition uint, call *Call, results []Result) error {
-	if call.Purpose != ForReconcile || batchnumber.FromHold(call.Hold).IsZero() {
+	if call.Purpose != ForReconcile || BatchNumberOf(call.Hold).IsZero() {
 		return s.updateCounter(now, call, results)
 	}
 
@@ -76,7 +74,7 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 }
 
 // loadCounter returns a plain counter and the index of its slot, or -1.
-func (s *shard) loadCounter(now Instant, id slotKey) (c counter.State, at int) {
+func (s *shard) loadCounter(now Instant, id slotKey) (c keyspace.CounterState, at int) {
 	at = s.slots.find(id, counterAlgorithm)
 	if at >= 0 && !s.slots.at(at).expires.passed(now.Mono) {
 		c = unpackCounter(s.slots.at(at).state)
@@ -87,18 +85,18 @@ func (s *shard) loadCounter(now Instant, id slotKey) (c counter.State, at int) {
 // readCounter answers every operation of an Update as if it were a Get.
 func (s *shard) readCounter(now Instant, call *Call, results []Result) {
 	if s.liveValue(now, call.Subject).Kind != keyspace.Missing {
-		answerOps(call, results, counter.Result{NeedsProgram: true})
+		answerOps(call, results, keyspace.CounterResult{NeedsProgram: true})
 		return
 	}
 
-	c, _ := s.loadCounter(now, slotKeyOf(call.Subject, counter.Tag))
-	get := counter.Op{Kind: counter.Get}
+	c, _ := s.loadCounter(now, slotKeyOf(call.Subject, keyspace.CounterTag))
+	get := keyspace.CounterOp{Kind: keyspace.OpGet}
 	_, answer := get.Apply(c, now.Wall)
 	answerOps(call, results, answer)
 }
 
 // answerOps gives every operation of an Update the same answer.
-func answerOps(call *Call, results []Result, answer counter.Result) {
+func answerOps(call *Call, results []Result, answer keyspace.CounterResult) {
 	for i := range call.Counter {
 		call.Counter[i].Result = answer
 		results[i] = Result{Allowed: true}
@@ -106,7 +104,7 @@ func answerOps(call *Call, results []Result, answer counter.Result) {
 }
 
 // applyOps runs the operations of an Update on c, answers them, and returns the state that they leave.
-func applyOps(now Instant, call *Call, results []Result, c counter.State) counter.State {
+func applyOps(now Instant, call *Call, results []Result, c keyspace.CounterState) keyspace.CounterState {
 	for i := range call.Counter {
 		op := &call.Counter[i]
 		c, op.Result = op.Apply(c, now.Wall)
@@ -125,14 +123,14 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 		return nil
 	}
 
-	id := slotKeyOf(call.Subject, counter.Tag)
+	id := slotKeyOf(call.Subject, keyspace.CounterTag)
 	before, at := s.loadCounter(now, id)
 	after := applyOps(now, call, results, before)
 	after = after.Used(now.Wall, call.Counter[0].MaxLife)
 	switch {
 	case after == before:
 		return nil
-	case after == counter.State{}: // the operations have deleted the counter
+	case after == keyspace.CounterState{}: // the operations have deleted the counter
 		s.markDirty(s.slots.at(at))
 		s.remove(at)
 		return nil

@@ -6,10 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 var (
@@ -17,28 +16,28 @@ var (
 	counterKey = limiter.Subject{Hi: 1, Lo: 2}
 )
 
-func counterTable(ops ...counter.Op) *limiter.Table {
+func counterTable(ops ...keyspace.CounterOp) *limiter.Table {
 	table := limiter.NewTestTable(limiter.TableOptions{Partitions: 1, MaxKeys: 1})
-	call := countercall.New(limiter.OriginRedis, counterKey, ops)
+	call := limiter.NewUpdate(limiter.OriginRedis, counterKey, ops)
 	if len(ops) > 0 && table.Do(counterNow, &call, make([]limiter.Result, len(ops))) != nil {
 		return nil
 	}
 	return table
 }
 
-func readCounter(t *testing.T, table *limiter.Table, now limiter.Instant) counter.Result {
+func readCounter(t *testing.T, table *limiter.Table, now limiter.Instant) keyspace.CounterResult {
 	t.Helper()
 	results := make([]limiter.Result, 1)
-	call := countercall.Get(counterKey, limiter.ForCheck)
+	call := limiter.NewGet(counterKey, limiter.ForCheck)
 	testkit.Must(t, table.Do(now, call, results))
 	return call.Counter[0].Result
 }
 
-// setCounter returns a Set operation. ttl is in milliseconds, or counter.NoExpiry.
-func setCounter(value, ttl int64) counter.Op {
-	op := counter.Op{Kind: counter.Set, Value: value}
-	if ttl != counter.NoExpiry {
-		op.Expiry = counter.Expiry{When: counter.After, Millis: ttl}
+// setCounter returns a Set operation. ttl is in milliseconds, or keyspace.NoExpiry.
+func setCounter(value, ttl int64) keyspace.CounterOp {
+	op := keyspace.CounterOp{Kind: keyspace.OpSet, Value: value}
+	if ttl != keyspace.NoExpiry {
+		op.Expiry = keyspace.Expiry{When: keyspace.ExpireAfter, Millis: ttl}
 	}
 	return op
 }
@@ -46,7 +45,7 @@ func setCounter(value, ttl int64) counter.Op {
 func TestPlainCountersAreHandedOverWhole(t *testing.T) {
 	t.Parallel()
 	for _, value := range []int64{0, 1, -1, 1 << 32, -1 << 32, math.MaxInt64, math.MinInt64} {
-		for _, ttl := range []int64{counter.NoExpiry, 1, 1e13, counter.MaxExpiry - counterNow.Wall/1e6} {
+		for _, ttl := range []int64{keyspace.NoExpiry, 1, 1e13, keyspace.MaxExpiry - counterNow.Wall/1e6} {
 			next := counterTable()
 			testkit.Must(t, next.Deposit(counterNow, 0, counterTable(setCounter(value, ttl)).Withdraw(counterNow, 0)))
 			if r := readCounter(t, next, counterNow); !r.Existed || r.Value != value || r.TTL != ttl {
@@ -59,11 +58,11 @@ func TestPlainCountersAreHandedOverWhole(t *testing.T) {
 func TestMergingPlainCounters(t *testing.T) {
 	t.Parallel()
 	later := limiter.At(counterNow.Wall + int64(100*time.Millisecond))
-	for name, c := range map[string][2]counter.Op{ // the first must win
+	for name, c := range map[string][2]keyspace.CounterOp{ // the first must win
 		"the higher value":   {setCounter(3, 500), setCounter(-4, 500)},
 		"the fuller window":  {setCounter(50, 500), setCounter(1, 900)},
 		"one that exists":    {setCounter(1, 900), setCounter(50, 100)},
-		"one with an expiry": {setCounter(1, 500), setCounter(50, counter.NoExpiry)},
+		"one with an expiry": {setCounter(1, 500), setCounter(50, keyspace.NoExpiry)},
 	} {
 		for i := range c {
 			table := counterTable(c[i])
@@ -79,7 +78,7 @@ func TestPlainCountersCountTowardMaxKeys(t *testing.T) {
 	t.Parallel()
 	table := counterTable(setCounter(1, 1000))
 	results := make([]limiter.Result, 1)
-	other := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 3, Lo: 4}, []counter.Op{setCounter(1, 1000)})
+	other := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 3, Lo: 4}, []keyspace.CounterOp{setCounter(1, 1000)})
 	if err := table.Do(counterNow, &other, results); !errors.Is(err, limiter.ErrFull) {
 		t.Errorf("a second counter in a table of one: %v", err)
 	}
@@ -91,7 +90,7 @@ func TestPlainCountersCountTowardMaxKeys(t *testing.T) {
 func TestANumberedUpdateIsAppliedOnce(t *testing.T) {
 	t.Parallel()
 	table := counterTable()
-	call := countercall.New(limiter.OriginRedis, counterKey, []counter.Op{{Kind: counter.Merge, Value: 5}})
+	call := limiter.NewUpdate(limiter.OriginRedis, counterKey, []keyspace.CounterOp{{Kind: keyspace.OpMerge, Value: 5}})
 	call.Purpose = limiter.ForReconcile
 	for _, number := range []uint64{64, 64, 65, 128, 64} {
 		call.Hold = limiter.HoldID{Hi: 7, Lo: number}

@@ -1,6 +1,6 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/counter"
+import "github.com/murmurate/murmurate/limiter/keyspace"
 
 // HadEarlierCounters reports whether the table has received a plain counter that release 0.2 encoded.
 func (t *Table) HadEarlierCounters() bool { return t.earlierCounters.Load() }
@@ -31,7 +31,7 @@ func (s *shard) lastCounterEnd(o Origin) (end int64) {
 		c := unpackCounter(e.state)
 		if lastUse, kept := c.LastUse(s.clock.Wall); kept {
 			// The counter has no expiry. Give it one here, or an upgrade from 0.2 would wait for it forever.
-			c.End = lastUse + counter.DefaultMaxLife
+			c.End = lastUse + keyspace.DefaultMaxLife
 		}
 		end = max(end, c.End)
 	}

@@ -1,14 +1,12 @@
 package limiter
 
-import "github.com/murmurate/murmurate/internal/limits/properties/algos"
-
 // UsedUp returns the result of a Peek of cost units at now, assuming that l's whole
 // capacity was spent at since. It stands in for a counter whose state is unknown. since
 // must not be after now.
 func (l *Limit) UsedUp(since, now Instant, cost int64) (r Result) {
 	equivalent := *l
 	switch {
-	case algos.Of(l.Algorithm).KeepsList:
+	case l.Algorithm.Properties().KeepsList:
 		// evaluate does not handle lists. They free all that was spent at since after one period, just
 		// as a window does that began then.
 		equivalent.Algorithm = FixedWindow

@@ -5,9 +5,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 const (
@@ -113,7 +112,7 @@ func (s *shard) hasRoomForTombstone() bool {
 
 // removeCounter deletes the plain counter of key, if it has one.
 func (s *shard) removeCounter(key Subject) {
-	if at := s.slots.find(slotKeyOf(key, counter.Tag), counterAlgorithm); at >= 0 {
+	if at := s.slots.find(slotKeyOf(key, keyspace.CounterTag), counterAlgorithm); at >= 0 {
 		s.markDirty(s.slots.at(at))
 		s.remove(at)
 	}

@@ -3,7 +3,7 @@ package limiter
 import (
 	"encoding/binary"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // keyedValue is a value in a snapshot. With an End of 0 it removes the key from a replica.

@@ -3,7 +3,7 @@ package limiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A small value is replicated whole. For a large collection, the first write after a flush keeps the

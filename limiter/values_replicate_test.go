@@ -10,11 +10,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // slide removes items from the front of a list, and adds copies of one at its end.
@@ -31,7 +29,7 @@ func (v *valueTable) slide(key uint64, removed, added int, item string) {
 
 // flush returns the table's changes, or nil.
 func (v *valueTable) flush(takesEdits, closes bool) (changes []byte) {
-	v.Flush(v.now, tableflush.Flush{
+	v.Flush(v.now, limiter.FlushOptions{
 		Visit:      func(_ int, state []byte) { changes = state },
 		TakesEdits: func(int) bool { return takesEdits },
 		Closes:     closes,
@@ -41,7 +39,7 @@ func (v *valueTable) flush(takesEdits, closes bool) (changes []byte) {
 
 // look returns the encoded values of some keys, even of a replica.
 func (v *valueTable) look(keys ...uint64) []byte {
-	call := countercall.Execute(counterKey.Lo, &keyspace.Program{Keys: keys})
+	call := limiter.NewExecute(counterKey.Lo, &keyspace.Program{Keys: keys})
 	testkit.Must(v.t, v.Look(v.now, &call, make([]limiter.Result, 1)))
 	return call.Program.Reply
 }

@@ -3,7 +3,7 @@ package limiter
 import (
 	"maps"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // valueStore holds the values of a shard, whose lock guards it. A live value hides a plain counter of

@@ -7,11 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // valueFunc is a program on one key.
@@ -39,7 +37,7 @@ func (v *valueTable) wait(d time.Duration) *valueTable {
 }
 
 func (v *valueTable) run(key uint64, f valueFunc) error {
-	call := countercall.Execute(counterKey.Lo, &keyspace.Program{Keys: []uint64{key}, Runner: f})
+	call := limiter.NewExecute(counterKey.Lo, &keyspace.Program{Keys: []uint64{key}, Runner: f})
 	return new(keyspace.Turns).Finish(call.Program, 0, time.Hour, func() error { return v.Do(v.now, &call, make([]limiter.Result, 1)) })
 }
 
@@ -65,8 +63,8 @@ func (v *valueTable) want(want keyspace.Value) {
 	}
 }
 
-func (v *valueTable) add(n int64) counter.Result {
-	call := countercall.New(limiter.OriginRedis, counterKey, []counter.Op{{Kind: counter.Add, Value: n}})
+func (v *valueTable) add(n int64) keyspace.CounterResult {
+	call := limiter.NewUpdate(limiter.OriginRedis, counterKey, []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: n}})
 	results := make([]limiter.Result, 1)
 	testkit.Must(v.t, v.Do(v.now, &call, results))
 	return call.Counter[0].Result
@@ -83,7 +81,7 @@ func TestProgramsAndCountersShareKeys(t *testing.T) {
 	if got := v.set(intValue(10)).add(1); got.Value != 11 {
 		t.Errorf("adding to an integer value: %+v", got)
 	}
-	if got := v.set(stringValue("a")).add(1); got != (counter.Result{NeedsProgram: true}) {
+	if got := v.set(stringValue("a")).add(1); got != (keyspace.CounterResult{NeedsProgram: true}) {
 		t.Errorf("adding to a string: %+v", got)
 	}
 	v.want(stringValue("a"))

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // For Redis's WATCH, the version of a key is the time of its last write. Comparing contents is not

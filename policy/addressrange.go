@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 )
 
 // ParseAddressRange parses a CIDR, or a single address as a range of one. An IPv4-mapped
 // IPv6 range, or one inside 64:ff9b::/96, is converted to IPv4. The error does not name a field.
 func ParseAddressRange(written string) (netip.Prefix, error) {
 	if addr, err := netip.ParseAddr(written); err == nil && addr.Zone() == "" {
-		addr = nat64.Unmap(addr)
+		addr = ipnet.Unmap(addr)
 		return netip.PrefixFrom(addr, addr.BitLen()), nil
 	}
 	p, err := netip.ParsePrefix(written)
@@ -24,5 +24,5 @@ func ParseAddressRange(written string) (netip.Prefix, error) {
 	if p.Addr().Is4In6() {
 		return netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96), nil
 	}
-	return nat64.UnmapNetwork(p), nil
+	return ipnet.UnmapNetwork(p), nil
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -56,7 +55,7 @@ func parseCycleValue(written string, calendar limiter.Calendar) int {
 		return 0
 	}
 	midnight := at.Truncate(24 * time.Hour)
-	return billinganchor.Start{Month: at.Month(), Day: anchorOn(at, calendar), Time: at.Sub(midnight)}.Anchor()
+	return limiter.CycleStart{Month: at.Month(), Day: anchorOn(at, calendar), Time: at.Sub(midnight)}.Anchor()
 }
 
 // parseTime parses a Unix timestamp or a date. number is the value of written, or 0 if that is not a number.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // A policy with a Key counts each client under the key that it builds from that client's requests. A check or
@@ -287,6 +287,6 @@ func parseAddress(written string) (network netip.Prefix, isSingle bool) {
 	if err != nil {
 		return network, false
 	}
-	addr = nat64.Unmap(addr)
+	addr = ipnet.Unmap(addr)
 	return netip.PrefixFrom(addr, addr.BitLen()), true
 }

@@ -1,8 +1,8 @@
 package policy
 
 import (
-	"github.com/murmurate/murmurate/internal/web/denial"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
+	"github.com/murmurate/murmurate/policy/denial"
 )
 
 // Denial is the response to a request that a policy denies, in the middleware and behind a

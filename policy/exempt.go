@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/base/prefixtable"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 )
 
 // Exemption selects requests that a policy never charges. All of its conditions must
@@ -35,7 +34,7 @@ func (e *Exemption) compile(report reportFunc) exemption {
 		if err != nil {
 			report("cidr", "%v", err)
 		}
-		m.networks = prefixtable.New(append(m.networks.Networks(), network))
+		m.networks = ipnet.NewTable(append(m.networks.Networks(), network))
 	}
 	// An empty list is not a condition. For compatibility, an exemption with only an empty
 	// list of methods or fields is a warning and not an error.
@@ -60,7 +59,7 @@ func parseNetwork(written string) (netip.Prefix, error) {
 	case network != network.Masked():
 		return network, fmt.Errorf("%s has host bits set: write %s", written, network.Masked())
 	}
-	return nat64.UnmapNetwork(network), nil
+	return ipnet.UnmapNetwork(network), nil
 }
 
 // matches reports whether e exempts v. A request that the view has rewritten must match

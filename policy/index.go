@@ -3,7 +3,7 @@ package policy
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/prefixtable"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/policy/internal/textindex"
 )
 
@@ -21,10 +21,10 @@ type index struct {
 // globs of those conditions.
 type branch struct {
 	source   source
-	strict   bool              // see matcher.strict
-	networks prefixtable.Table // if the source is the address
-	globs    *textindex.Index  // otherwise
-	childOf  []int32           // by the position of a key
+	strict   bool             // see matcher.strict
+	networks ipnet.Table      // if the source is the address
+	globs    *textindex.Index // otherwise
+	childOf  []int32          // by the position of a key
 	children []index
 }
 

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/prefixtable"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/policy/internal/textindex"
 )
 
@@ -121,7 +121,7 @@ func newBranch(s source, entries []indexEntry, strict bool) branch {
 	if s.kind == KeyIP {
 		var networks []netip.Prefix
 		networks, accepting = entriesByKey(entries, func(c *indexCondition) []netip.Prefix { return c.networks })
-		b.networks = prefixtable.New(networks)
+		b.networks = ipnet.NewTable(networks)
 	} else {
 		var globs []textindex.Glob
 		globs, accepting = entriesByKey(entries, func(c *indexCondition) []textindex.Glob { return c.globs })

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/textindex"
 )
@@ -107,7 +107,7 @@ type mounted struct {
 	app string
 }
 
-func (m mounted) Paths() requestinfo.Paths { return requestinfo.Paths{App: m.app} }
+func (m mounted) Paths() httpsyntax.Paths { return httpsyntax.Paths{App: m.app} }
 
 func (s sampler) request() Attributes {
 	paths := []string{"/", "/a", "/A/", "/a/b", "/b/c", "/c/b", "/a/b/c/d/e", "/a/b/c/d/f", "/a;x", "/a/..;/b", "/a%2Fb", "/x/a.css",

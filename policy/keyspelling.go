@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
@@ -71,7 +71,7 @@ func canonicalKey(key string, whole bool) string {
 // other text unchanged.
 func addressKey(written string) string {
 	if addr, err := netip.ParseAddr(written); err == nil && addr.Zone() == "" {
-		addr = nat64.Unmap(addr)
+		addr = ipnet.Unmap(addr)
 		return netip.PrefixFrom(addr, addr.BitLen()).String()
 	}
 	if network, err := netip.ParsePrefix(written); err == nil {

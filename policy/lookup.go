@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/limitforms"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -308,7 +307,7 @@ func (k *keyLookup) add(limit int, v variant, tier string) {
 }
 
 // sameLimit reports whether a and b are one variant.
-func sameLimit(a, b limiter.Limit) bool { return limitforms.Equal(a, b) }
+func sameLimit(a, b limiter.Limit) bool { return limiter.EqualLimits(a, b) }
 
 // dependOn adds field to k.dependsOn, unless it is there already.
 func (k *keyLookup) dependOn(field string) {

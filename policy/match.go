@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/prefixtable"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy/internal/pathmatch"
 	"github.com/murmurate/murmurate/policy/internal/textindex"
 )
@@ -68,7 +68,7 @@ func NormalPath(path string) string { return pathmatch.Normalize(path) }
 type matcher struct {
 	methods  []string
 	hosts    textindex.List[*hostPattern] // none: any
-	networks prefixtable.Table            // none: any
+	networks ipnet.Table                  // none: any
 	path     pathmatch.Matcher
 	fields   []fieldMatcher
 	// strict is set in exemptions: letter case matters, GET does not include HEAD, and every
@@ -154,7 +154,7 @@ func (m *Match) compile(strict bool, report reportFunc) *matcher {
 		}
 		networks = append(networks, network)
 	}
-	c.networks = prefixtable.New(networks)
+	c.networks = ipnet.NewTable(networks)
 	anyCase := !strict && !m.CaseSensitive
 	c.path = pathmatch.New(alternatives("path", m.Path, m.Paths), anyCase, report)
 	if m.PathRegex != "" {

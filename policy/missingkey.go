@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 )
 
 // MissingKey returns the first part of the key for which the request has no value, such as
@@ -130,7 +128,7 @@ func missingKeyError(policyName, source string) error {
 // in entry. For example, "header:X-Api-Key | ip" gives "headers.X-Api-Key".
 func attributeField(entry string) string {
 	first, _, _ := strings.Cut(entry, "|")
-	switch kind, name, _ := strings.Cut(sourcetext.Bare(first), ":"); KeyKind(kind) {
+	switch kind, name, _ := strings.Cut(BareSource(first), ":"); KeyKind(kind) {
 	case KeyAttr:
 		return name
 	case KeyHeader, KeyCookie:

@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/base/prefixtable"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -99,7 +99,7 @@ type overrideTable struct {
 	exact    map[string]*configuredOverride
 	prefixes map[string]*configuredOverride
 	lengths  []int // of the prefixes, the longest first
-	networks prefixtable.Table
+	networks ipnet.Table
 	// ofNetwork holds the override of each of networks.
 	ofNetwork []*configuredOverride
 }
@@ -175,7 +175,7 @@ func (r *rules) compileOverrides(p *Policy, report reportFunc) {
 		networks = append(networks, network)
 		t.ofNetwork = append(t.ofNetwork, o)
 	}
-	t.networks = prefixtable.New(networks)
+	t.networks = ipnet.NewTable(networks)
 }
 
 // enterNetwork validates o.CIDR, and enters o under it.

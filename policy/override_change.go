@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -60,7 +59,7 @@ func (o *Override) changed(l limiter.Limit, p *Policy, own *limiter.Limit) limit
 			continue
 		}
 		l.Count = min(l.Count+c.Add, highestCount(&l))
-		if c.Burst > 0 && algos.Of(l.Algorithm).Bucket {
+		if c.Burst > 0 && l.Algorithm.Properties().Bucket {
 			l.Burst = c.Burst
 		}
 	}
@@ -152,7 +151,9 @@ func reportUnknownLimit(p *Policy, name string, report reportFunc) {
 // configured override.
 func (r *rules) mayHaveBurst(own *limiter.Limit) bool {
 	p := r.policy()
-	isBucket := func(l limiter.Limit) bool { return algos.Of(l.Algorithm).Bucket && p.LimitNamed(l.Name) == own }
+	isBucket := func(l limiter.Limit) bool {
+		return l.Algorithm.Properties().Bucket && p.LimitNamed(l.Name) == own
+	}
 	return isBucket(*own) ||
 		slices.ContainsFunc(p.Tiers.Sets, func(tier TierSet) bool { return slices.ContainsFunc(tier.Limits, isBucket) }) ||
 		slices.ContainsFunc(p.Overrides, func(o Override) bool { return slices.ContainsFunc(o.Limits, isBucket) })

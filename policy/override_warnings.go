@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 )
 
 // AddressBits holds the prefix lengths by which addresses are grouped in keys. 0 means
@@ -164,7 +164,7 @@ func (b AddressBits) canBuild(value string, whole bool) bool {
 	case err != nil:
 		return !sized && value == strings.ToLower(value) // addresses in keys are in lower case
 	case !sized:
-		return !whole && nat64.Unmap(addr) == addr && addr.String() == written
+		return !whole && ipnet.Unmap(addr) == addr && addr.String() == written
 	}
 	bits := b.forAddr(addr)
 	network := netip.PrefixFrom(addr, bits).Masked()

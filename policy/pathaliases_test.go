@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -130,7 +130,7 @@ type requestInApplication struct {
 	app string
 }
 
-func (r requestInApplication) Paths() requestinfo.Paths { return requestinfo.Paths{App: r.app} }
+func (r requestInApplication) Paths() httpsyntax.Paths { return httpsyntax.Paths{App: r.app} }
 
 func TestAFormatIsNotExemptInAnApplicationWithAPrefix(t *testing.T) {
 	t.Parallel()

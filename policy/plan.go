@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -13,10 +11,10 @@ import (
 // and may be shared.
 type Plan struct {
 	policy  *Policy
-	names   []string         // the limits' names in decisions: policy/limit
-	charge  []limiter.Charge // costs are the policy's default
-	durable bool             // some limit is durable
-	chains  []durable.Chain  // the limits that spill into each other
+	names   []string             // the limits' names in decisions: policy/limit
+	charge  []limiter.Charge     // costs are the policy's default
+	durable bool                 // some limit is durable
+	chains  []limiter.SpillChain // the limits that spill into each other
 }
 
 // NewPlan returns the plan for p's own limits, without validating p. It ignores
@@ -39,7 +37,7 @@ func NewPlan(p *Policy) *Plan {
 	own.Limits = append(memory.limit[:0], p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
 	escalation := own.Cooldown.escalation()
-	group := fairmemory.Group(own.Name)
+	group := limiter.Group(own.Name)
 	for i := range own.Limits {
 		l := &own.Limits[i]
 		name := own.Name

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
@@ -144,7 +143,7 @@ const NameRule = usertext.NameRule
 // Delays reports whether an admitted request may have to wait before it proceeds: the
 // policy has a leaky bucket and is not in shadow mode.
 func (p *Policy) Delays() bool {
-	return !p.Shadow && slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return algos.Of(l.Algorithm).Queues })
+	return !p.Shadow && slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return l.Algorithm.Properties().Queues })
 }
 
 // Validate checks p. The error joins an [*InputError] for each problem, with the path of

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 // maxPriceSteps bounds the steps of a set, which receipts carry.

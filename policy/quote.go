@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 // Quote holds the prices that applied to one check, and the costs that it gave. A receipt carries

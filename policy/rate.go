@@ -10,7 +10,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/murmurate/murmurate/internal/limits/ratelist"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
@@ -150,7 +149,7 @@ func parseRate(s, currency string) (Rate, error) {
 
 // isRateList reports whether s has several rates, as a one-line limit may.
 func isRateList(s string) bool {
-	rates := ratelist.Split(s, MaxInlineLimits)
+	rates := SplitRates(s, MaxInlineLimits)
 	return len(rates) > 1 && !slices.ContainsFunc(rates, func(rate string) bool {
 		_, _, ok := splitRate(strings.Join(strings.Fields(rate), " "))
 		return !ok

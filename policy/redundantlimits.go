@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -20,7 +19,7 @@ func neverDenies(l, stricter *limiter.Limit) bool {
 	if isConcurrency(*l) || isConcurrency(*stricter) { // request durations are unknown
 		return isConcurrency(*l) && isConcurrency(*stricter) && stricter.Count <= l.Count
 	}
-	if sameWindows(l, stricter) && !algos.Of(l.Algorithm).Queues {
+	if sameWindows(l, stricter) && !l.Algorithm.Properties().Queues {
 		return stricter.Count <= l.Count && stricter.Capacity() <= l.Capacity()
 	}
 	e := envelopeOf(stricter)
@@ -69,7 +68,7 @@ type envelope struct {
 func envelopeOf(l *limiter.Limit) envelope {
 	shortest, _ := windowLengths(l)
 	e := envelope{burst: l.Capacity(), count: l.Count, period: shortest}
-	if algorithm := algos.Of(l.Algorithm); algorithm.Windowed || algorithm.Fades {
+	if algorithm := l.Algorithm.Properties(); algorithm.Windowed || algorithm.Fades {
 		e.burst = 2 * l.Count // at the end of one window and the beginning of the next
 	}
 	return e

@@ -7,9 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -187,7 +185,7 @@ func (s *Set) unknownPolicyError(name string) error {
 	if strings.HasPrefix(name, InlinePrefix) {
 		detail = fmt.Sprintf("%q is an inline policy, which you can peek at, reset and override by its name; a check must bring its limit", clip(name))
 	}
-	if listenerlabel.Is(name) {
+	if IsListenerLabel(name) {
 		detail = fmt.Sprintf("%q labels a listener's counters and is no policy, so it has no check, peek, reset or override; for a Redis key, use GET or DEL", clip(name))
 	}
 	return &InputError{Field: "policy", Detail: detail, Unknown: true}
@@ -196,8 +194,8 @@ func (s *Set) unknownPolicyError(name string) error {
 // ErrMaybeApplied matches the error of a refused check, a settlement, an adjustment or a reset that may have changed
 // a durable count nevertheless. Repeat the call to remove the doubt, a check with the same ID. The node
 // takes back the charge of a check that is not repeated.
-var ErrMaybeApplied = durable.ErrMaybeApplied
+var ErrMaybeApplied = limiter.ErrMaybeApplied
 
 // ErrOverloaded matches the error of a check that an overloaded node could not start in time. Nothing was
 // charged. The check is denied, unless its failure mode is [Allow].
-var ErrOverloaded = admission.ErrOverloaded
+var ErrOverloaded = overload.ErrOverloaded

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/textindex"
 )
@@ -99,7 +98,7 @@ func (s *Scope) Has(name string) bool {
 	switch {
 	case name == InlineName:
 		return slices.Contains(s.written, InlinePrefix+"*")
-	case listenerlabel.Is(name):
+	case IsListenerLabel(name):
 		return slices.Contains(s.written, redisPrefix+"*")
 	}
 	return s.policies.match(name)

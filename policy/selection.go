@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -47,7 +47,7 @@ func (r *rules) tierName(v *view) (string, error) {
 // tierInList returns the first of the policy's tiers that a list claim contains, or "". A list
 // such as groups usually has other names too, so those do not count as unknown tiers.
 func (r *rules) tierInList(v *view, s *source) string {
-	lists, ok := v.Attributes.(requestinfo.ClaimLists)
+	lists, ok := v.Attributes.(httpsyntax.ClaimLists)
 	if !ok {
 		return ""
 	}
@@ -112,7 +112,7 @@ func (r *rules) hasBilledLimit() bool {
 // checkBilledKey returns an error if the key of v leaves out a value that the application may
 // use. Other policies count such a request under a fallback key, but there nobody would pay for it.
 func (r *rules) checkBilledKey(v *view) error {
-	if keyed, ok := v.Attributes.(requestinfo.DefaultKeyed); ok && len(r.key) == 0 {
+	if keyed, ok := v.Attributes.(httpsyntax.DefaultKeyed); ok && len(r.key) == 0 {
 		if name := keyed.AmbiguousKeyHeader(); name != "" {
 			return unreadableError(r.policy(), "key", &source{kind: KeyHeader, name: name}, severalValues)
 		}
@@ -142,7 +142,7 @@ func (r *rules) checkBilledKey(v *view) error {
 func (v *view) whyUnreadable(s *source) string {
 	switch s.kind {
 	case KeyJWT:
-		if _, _, err := v.claim(s.name); errors.Is(err, requestinfo.ErrSeveralTokens) {
+		if _, _, err := v.claim(s.name); errors.Is(err, httpsyntax.ErrSeveralTokens) {
 			return err.Error()
 		}
 	case KeyPath:
@@ -167,11 +167,11 @@ func (v *view) whyUnreadable(s *source) string {
 }
 
 // bodyDoubt returns the doubt about s, if that is a body field.
-func (v *view) bodyDoubt(s *source) requestinfo.Doubt {
-	if body, ok := v.Attributes.(requestinfo.BodyDoubts); ok && s.kind == KeyBody {
+func (v *view) bodyDoubt(s *source) httpsyntax.BodyDoubt {
+	if body, ok := v.Attributes.(httpsyntax.BodyDoubts); ok && s.kind == KeyBody {
 		return body.BodyDoubt(s.name)
 	}
-	return requestinfo.Doubt{}
+	return httpsyntax.BodyDoubt{}
 }
 
 // unreadableError returns the error for a request whose value of s cannot be used. Its field

@@ -4,14 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // steadyDenials sends 60 evenly spaced requests for each unit of l, and counts those that it denies.
 func steadyDenials(t *testing.T, l limiter.Limit, gap time.Duration) (denied int) {
 	t.Helper()
-	table := nodetable.New(limiter.TableOptions{})
+	table := limiter.NewNodeTable(limiter.TableOptions{})
 	results := make([]limiter.Result, 1)
 	call := &limiter.Call{Charges: []limiter.Charge{{Limit: &l, Tag: l.Tag(), Cost: 1}}}
 	for i := range 60 * l.Count {

@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy/internal/usertext"
 )
 
@@ -37,7 +36,7 @@ var (
 // parseSource parses a source such as "header:X-Api-Key". captured holds the names that
 // the policy's path patterns capture.
 func parseSource(written string, captured []string) (source, error) {
-	if function, inner, closed := sourcetext.Cut(written); function != "" {
+	if function, inner, closed := CutSourceFunction(written); function != "" {
 		if !closed {
 			return source{}, fmt.Errorf("%s( needs one source and a closing parenthesis: write %[1]s(query:user) | %[1]s(attr:user)", function)
 		}
@@ -73,7 +72,7 @@ func parseSource(written string, captured []string) (source, error) {
 func parseFunction(function, inner string, captured []string) (source, error) {
 	s, err := parseSource(inner, captured)
 	applies := &s.lower
-	if function == sourcetext.Trim {
+	if function == FunctionTrim {
 		applies = &s.trimmed
 	}
 	if err == nil && (*applies || s.kind == KeyIP || s.kind == KeyGlobal || s.kind == KeyMethod) {
@@ -136,10 +135,10 @@ func (s *source) String() string {
 		}
 	}
 	if s.lower {
-		text = sourcetext.Lower + "(" + text + ")"
+		text = FunctionLower + "(" + text + ")"
 	}
 	if s.trimmed {
-		text = sourcetext.Trim + "(" + text + ")"
+		text = FunctionTrim + "(" + text + ")"
 	}
 	return text
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
@@ -227,7 +226,7 @@ func (r *specParser) parseBurst() {
 	if !given || r.limit.Burst != 0 || r.invalid["burst"] {
 		return
 	}
-	switch algorithm := algos.Of(r.limit.Algorithm); {
+	switch algorithm := r.limit.Algorithm.Properties(); {
 	case algorithm.Queues: // it needs no queue
 	case algorithm.Bucket:
 		r.report("burst", "must not be 0: omit it to use the count as the burst")

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy/internal/quantity"
 )
@@ -64,7 +63,7 @@ func (s *LimitSpec) setWindows(l *limiter.Limit) {
 	if l.Zone != nil {
 		s.Timezone = l.Zone.String()
 	}
-	if l.Anchor > 0 && !billinganchor.Is(l.Anchor) { // only a request can supply a cycle
+	if l.Anchor > 0 && !limiter.IsCycle(l.Anchor) { // only a request can supply a cycle
 		s.Anchor = new(int64(l.Anchor))
 	}
 	if l.StartsAt != 0 {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -116,7 +115,7 @@ func (p *Plan) linkSpills() {
 }
 
 // chainOf returns the chain of the limit with the given tag, or nil.
-func (p *Plan) chainOf(tag uint64) durable.Chain {
+func (p *Plan) chainOf(tag uint64) limiter.SpillChain {
 	for _, chain := range p.chains {
 		if slices.ContainsFunc(chain, func(i int) bool { return p.charge[i].Tag == tag }) {
 			return chain
@@ -126,7 +125,7 @@ func (p *Plan) chainOf(tag uint64) durable.Chain {
 }
 
 // carriedChainWait is carriedWait for a chain. The wait stands unless one of its limits gains room.
-func (a *Applied) carriedChainWait(c *CompiledOverride, current time.Duration, chain durable.Chain) time.Duration {
+func (a *Applied) carriedChainWait(c *CompiledOverride, current time.Duration, chain limiter.SpillChain) time.Duration {
 	for _, i := range chain {
 		before := &a.Plan.policy.Limits[i]
 		after := a.limitUnder(c, before)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/limits/limitforms"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -39,15 +38,15 @@ func (s *Set) LimitSummary(policyName string) *LimitSummary {
 // summarizeLimits reads every override of r.
 func (r *rules) summarizeLimits() *LimitSummary {
 	p := r.policy()
-	forms := limitforms.NewList(1)
+	forms := limiter.NewLimitForms(1)
 	forms.Add(p.Limits...)
 	for i := range p.Tiers.Sets {
 		forms.Add(p.Tiers.Sets[i].Limits...)
 	}
 
 	summary := new(LimitSummary)
-	groupForms := limitforms.NewList(1)
-	variants := make(map[variantSource]*limitforms.List)
+	groupForms := limiter.NewLimitForms(1)
+	variants := make(map[variantSource]*limiter.LimitForms)
 	for i := range p.Overrides {
 		o := &p.Overrides[i]
 		forms.Add(o.Limits...)
@@ -75,11 +74,11 @@ type variantSource struct {
 
 // addVariants adds the limits that o gives in each tier to those of earlier overrides. It reports whether any
 // is new, and early enough that a lookup still has room for it.
-func (r *rules) addVariants(earlier map[variantSource]*limitforms.List, o *Override) (isNew bool) {
+func (r *rules) addVariants(earlier map[variantSource]*limiter.LimitForms, o *Override) (isNew bool) {
 	for tier := range r.plans {
 		source := variantSource{tier: tier, isNetwork: o.CIDR != ""}
 		if earlier[source] == nil {
-			earlier[source] = limitforms.NewList(r.maxVariants())
+			earlier[source] = limiter.NewLimitForms(r.maxVariants())
 		}
 		for _, form := range r.formsOf(o, &targetFacts{tier: tier, hasTier: true}) {
 			if earlier[source].Add(replacement(form, r.policy().LimitNamed(form.Name))) {

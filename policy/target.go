@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 )
 
 // Target selects a client of one policy, in order to read or reset its counters or to
@@ -168,7 +168,7 @@ func (k keyBuilder) withNetworks(key string, bits AddressBits) string {
 			continue
 		}
 		if j := k[i].addressIndex(); j >= 0 {
-			addr = nat64.Unmap(addr)
+			addr = ipnet.Unmap(addr)
 			length := k[i][j].bits.withDefaults(bits).withDefaults(AddressBits{IPv4: 32, IPv6: 64}).forAddr(addr)
 			parts[i] = JoinKey(KeyPart{Kind: KeyIP, Value: netip.PrefixFrom(addr, length).Masked().String()})
 		}

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // Values implements [Attributes] for a caller without an HTTP request, such as a queue worker:
@@ -44,7 +44,7 @@ func (v Values) IPKey() string {
 	if !v.IP.IsValid() {
 		return unknownAddress
 	}
-	addr := nat64.Unmap(v.IP)
+	addr := ipnet.Unmap(v.IP)
 	length := v.AddressBits.withDefaults(AddressBits{IPv4: 32, IPv6: 64}).forAddr(addr)
 	return netip.PrefixFrom(addr, min(length, addr.BitLen())).Masked().String()
 }

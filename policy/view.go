@@ -7,9 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy/internal/pathmatch"
 )
 
@@ -59,7 +58,7 @@ const (
 type requestURL struct {
 	host  string
 	paths pathmatch.Readings // of the path as it was sent
-	// further holds the readings of the request's [requestinfo.Paths], beginning with App if
+	// further holds the readings of the request's [httpsyntax.Paths], beginning with App if
 	// hasAppPath is set.
 	further    []pathmatch.Readings
 	hasAppPath bool
@@ -88,7 +87,7 @@ func (u *requestURL) path(i int) *pathmatch.Readings {
 }
 
 // addPaths adds the names that the request has in its application.
-func (u *requestURL) addPaths(method string, paths requestinfo.Paths) {
+func (u *requestURL) addPaths(method string, paths httpsyntax.Paths) {
 	all := paths.Others
 	if paths.App != "" {
 		all = append([]string{paths.App}, all...)
@@ -121,7 +120,7 @@ func newView(a Attributes) (v view) {
 // address returns the client's address, which has no zone and is not IPv4-mapped.
 func (v *view) address() netip.Addr {
 	if !v.hasAddr {
-		v.cachedAddr = nat64.Unmap(v.Addr().WithZone(""))
+		v.cachedAddr = ipnet.Unmap(v.Addr().WithZone(""))
 		v.hasAddr = true
 	}
 	return v.cachedAddr
@@ -158,7 +157,7 @@ func (v *view) parseURL() {
 		path, _, _ = strings.Cut(path, "#")
 		_, u.query, _ = strings.Cut(path, "?")
 	}
-	if routed, ok := v.Attributes.(requestinfo.Routed); ok {
+	if routed, ok := v.Attributes.(httpsyntax.Routed); ok {
 		u.addPaths(v.method, routed.Paths())
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -113,7 +112,7 @@ func TestRedundantLimitNeverDenies(t *testing.T) {
 			return
 		}
 		claims++
-		table := nodetable.New(limiter.TableOptions{})
+		table := limiter.NewNodeTable(limiter.TableOptions{})
 		call := &limiter.Call{Charges: []limiter.Charge{
 			{Limit: &loose, Tag: loose.Tag(), Cost: 1}, {Limit: &strict, Tag: strict.Tag(), Cost: 1},
 		}}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -114,7 +113,7 @@ func (l *Limiter) Allow(ctx context.Context, policyName, key string) (policy.Dec
 
 // AllowN is like [Limiter.Allow] with a cost of units. If units is 0, it peeks with a cost of 1.
 func (l *Limiter) AllowN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, l.Check, policy.Request{Policy: policyName, Key: key}, units)
+	return policy.DecideUnits(ctx, l.Check, policy.Request{Policy: policyName, Key: key}, units)
 }
 
 // Peek returns the next answer without consuming it.

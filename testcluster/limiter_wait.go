@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -26,7 +25,7 @@ func (l *Limiter) Wait(ctx context.Context, policyName, key string) (policy.Deci
 
 // WaitN is like [Limiter.Wait] with a cost of units. If units is 0, it peeks with a cost of 1.
 func (l *Limiter) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return zerocost.Decide(ctx, l.wait, policy.Request{Policy: policyName, Key: key}, units)
+	return policy.DecideUnits(ctx, l.wait, policy.Request{Policy: policyName, Key: key}, units)
 }
 
 func (l *Limiter) wait(ctx context.Context, r policy.Request) (policy.Decision, error) {

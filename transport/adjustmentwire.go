@@ -5,14 +5,13 @@ import (
 	"errors"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // The flags in the first byte of an adjustment.
 const (
 	flagSurvey = 1 << iota
-	// flagTransfer announces a durable.Transfer. Release 0.7 refuses such a call, because bytes are left over.
+	// flagTransfer announces a limiter.Transfer. Release 0.7 refuses such a call, because bytes are left over.
 	flagTransfer
 )
 
@@ -42,7 +41,7 @@ func decodeAdjustment(d *codec.Reader, call *limiter.Call) bool {
 		return false
 	}
 	flags := d.Uint8()
-	a := &durable.Adjustment{Survey: flags&flagSurvey != 0, Digest: d.Uint64(), Guessed: d.Uvarint()}
+	a := &limiter.Adjustment{Survey: flags&flagSurvey != 0, Digest: d.Uint64(), Guessed: d.Uvarint()}
 	for _, c := range call.Charges {
 		units := d.Varint()
 		if c.Cost != 0 || units < -limiter.MaxCount || units > limiter.MaxCount {
@@ -51,7 +50,7 @@ func decodeAdjustment(d *codec.Reader, call *limiter.Call) bool {
 		a.Units = append(a.Units, units)
 	}
 	if flags&flagTransfer != 0 {
-		a.Transfer = durable.ReadTransfer(d, len(call.Charges))
+		a.Transfer = limiter.ReadTransfer(d, len(call.Charges))
 	}
 	call.Stamp.Adjustment = a
 	return true

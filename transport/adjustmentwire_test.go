@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -16,7 +15,7 @@ func TestBillingFeaturesOnTheWire(t *testing.T) {
 		"spill_to": func(c *limiter.Call) { c.Charges[0].Limit.SpillTo = "credits" },
 		"adjustments": func(c *limiter.Call) {
 			c.Op = limiter.Adjust
-			c.Stamp = &durable.Stamp{Adjustment: &durable.Adjustment{Units: []int64{-500}, Digest: 7, Guessed: 1, Survey: true}}
+			c.Stamp = &limiter.Stamp{Adjustment: &limiter.Adjustment{Units: []int64{-500}, Digest: 7, Guessed: 1, Survey: true}}
 		},
 	} {
 		l := limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Month}

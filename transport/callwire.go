@@ -6,11 +6,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A frameCalls holds the sender's digest (uint64) and then one entry per call: its slot
@@ -166,9 +163,9 @@ type callBuffer struct {
 	call    limiter.Call
 	charges [limiter.MaxCharges]limiter.Charge
 	limits  [limiter.MaxCharges]limiter.Limit
-	ops     []counter.Op
+	ops     []keyspace.CounterOp
 	// stamp and estimates are the memory of call.Stamp.
-	stamp     durable.Stamp
+	stamp     limiter.Stamp
 	estimates [limiter.MaxCharges]int64
 	// escalations keep the capacity of their lists between calls.
 	escalations [limiter.MaxCharges]limiter.Escalation
@@ -261,7 +258,7 @@ func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 	purpose := d.Uint8()
 	if origin := limiter.Origin(purpose & originBits >> originShift); origin != limiter.OriginPolicy {
 		if call.Op == limiter.Update { // the charges of an Update are shared and must not be modified
-			call.Charges = countercall.New(origin, call.Subject, call.Counter).Charges
+			call.Charges = limiter.NewUpdate(origin, call.Subject, call.Counter).Charges
 		}
 		for i := 0; call.Op != limiter.Update && i < len(call.Charges); i++ {
 			call.Charges[i].Origin = origin
@@ -299,7 +296,7 @@ func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
 // setGroup puts all charges of s.call into a group.
 func (s *callBuffer) setGroup(group uint32) {
 	if s.call.Op == limiter.Update || s.call.Op == limiter.Execute { // their charges are shared
-		countercall.SetGroup(&s.call, group, s.charges[:0])
+		limiter.SetCounterGroup(&s.call, group, s.charges[:0])
 		return
 	}
 	for i := range s.call.Charges {

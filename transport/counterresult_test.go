@@ -8,27 +8,25 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func TestCounterResultsKeepTheirReleasedEncoding(t *testing.T) {
 	t.Parallel()
-	for result, want := range map[counter.Result][]byte{
+	for result, want := range map[keyspace.CounterResult][]byte{
 		{Applied: true, Existed: true, Before: 5, Value: 6, TTL: 7}: {1, 4, 5, 6, 0, 2, 14, 0},
-		{TTL: counter.Missing}: {0, 4, 0, 0, 0, 0, 3, 0},
-		{NeedsProgram: true}:   {2, 4, 0, 0, 0, 0, 0, 0},
+		{TTL: keyspace.MissingCounter}:                              {0, 4, 0, 0, 0, 0, 3, 0},
+		{NeedsProgram: true}:                                        {2, 4, 0, 0, 0, 0, 0, 0},
 	} {
 		decided := limiter.Result{Allowed: true, Source: limiter.SourceStandby}
 		results := []limiter.Result{decided}
-		packCounterResults(Verdict{}, []counter.Op{{Result: result}}, results)
+		packCounterResults(Verdict{}, []keyspace.CounterOp{{Result: result}}, results)
 		if got := appendResult(nil, &results[0]); !bytes.Equal(got, want) {
 			t.Errorf("%+v is encoded as %v, want %v", result, got, want)
 		}
 
-		ops := make([]counter.Op, 1)
+		ops := make([]keyspace.CounterOp, 1)
 		unpackCounterResults(ops, results)
 		if ops[0].Result != result || results[0] != decided {
 			t.Errorf("%+v became %+v and %+v", result, ops[0].Result, results[0])
@@ -56,9 +54,9 @@ func startSlowEcho(t *testing.T, patience time.Duration) *Client {
 	return c
 }
 
-func sendAdd(t *testing.T, c *Client, value int64, within time.Duration) (*counter.Op, error) {
-	ops := []counter.Op{{Kind: counter.Add, Value: value}}
-	update := countercall.New(limiter.OriginRedis, limiter.Subject{}, ops)
+func sendAdd(t *testing.T, c *Client, value int64, within time.Duration) (*keyspace.CounterOp, error) {
+	ops := []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: value}}
+	update := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{}, ops)
 	err := c.Do(t.Context(), time.Now().Add(within), &update, make([]limiter.Result, 1))
 	return &ops[0], err
 }
@@ -85,14 +83,14 @@ func TestLateReplyLeavesTheCallersOperationsAlone(t *testing.T) {
 			c := startSlowEcho(t, patience)
 			op, err := sendAdd(t, c, 7, 10*time.Millisecond)
 			time.Sleep(time.Second)
-			if err == nil || op.Result != (counter.Result{}) {
+			if err == nil || op.Result != (keyspace.CounterResult{}) {
 				t.Errorf("patience %v: the caller has %+v, %v", patience, op.Result, err)
 			}
 			if patience == 0 {
 				continue
 			}
 
-			late, isLate := errors.AsType[*latereply.Error](err)
+			late, isLate := errors.AsType[*limiter.LateReplyError](err)
 			if !isLate {
 				t.Fatalf("got %v, want a late call", err)
 			}

@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // An Update has no charges on the wire. Its subject is followed by its Hold (two uvarints), the
@@ -23,7 +22,7 @@ func appendUpdate(b []byte, call *limiter.Call) []byte {
 	for i := range call.Counter {
 		op := &call.Counter[i]
 		b = append(b, byte(op.Kind), byte(op.Expiry.When))
-		hasDatabase := op.Database != counter.NoDatabase
+		hasDatabase := op.Database != keyspace.NoDatabase
 		b = codec.AppendFlagged(b, uint64(op.Flags), hasDatabase)
 		if hasDatabase {
 			b = append(b, byte(op.Database))
@@ -40,20 +39,20 @@ func appendUpdate(b []byte, call *limiter.Call) []byte {
 func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool {
 	hold := limiter.HoldID{Hi: d.Uvarint(), Lo: d.Uvarint()}
 	n := int(d.Uint8())
-	if n == 0 || n > countercall.MaxOps {
+	if n == 0 || n > limiter.MaxCounterOps {
 		return false
 	}
 	s.ops = slices.Grow(s.ops[:0], n)[:n]
 	for i := range s.ops {
 		op := &s.ops[i]
-		op.Result = counter.Result{}
-		op.Kind = counter.Kind(d.Uint8())
-		op.Expiry.When = counter.When(d.Uint8())
+		op.Result = keyspace.CounterResult{}
+		op.Kind = keyspace.OpKind(d.Uint8())
+		op.Expiry.When = keyspace.When(d.Uint8())
 		flags, hasDatabase := d.Flagged()
-		op.Flags = counter.Flags(min(flags, math.MaxUint16))
-		op.Database = counter.NoDatabase
+		op.Flags = keyspace.OpFlags(min(flags, math.MaxUint16))
+		op.Database = keyspace.NoDatabase
 		if hasDatabase {
-			op.Database = counter.Database(d.Uint8())
+			op.Database = keyspace.Database(d.Uint8())
 		}
 		op.Value = d.Varint()
 		op.Min = d.Varint()
@@ -64,17 +63,17 @@ func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool
 			return false
 		}
 	}
-	s.call = countercall.New(limiter.OriginRedis, subject, s.ops)
+	s.call = limiter.NewUpdate(limiter.OriginRedis, subject, s.ops)
 	s.call.Hold = hold
 	return s.decodePurpose(d)
 }
 
-// A reply does not name its operation, so the protocol sends each counter.Result in the fields of a
+// A reply does not name its operation, so the protocol sends each keyspace.CounterResult in the fields of a
 // limiter.Result. Only the two functions below know which field stands for which.
 
 // packCounterResults overwrites the results of an Update with the wire form of its operations'
 // results. ops is empty for other calls.
-func packCounterResults(v Verdict, ops []counter.Op, results []limiter.Result) {
+func packCounterResults(v Verdict, ops []keyspace.CounterOp, results []limiter.Result) {
 	if v.Code != CodeOK {
 		return
 	}
@@ -95,13 +94,13 @@ func packCounterResults(v Verdict, ops []counter.Op, results []limiter.Result) {
 }
 
 // unpackCounterResults reverses packCounterResults.
-func unpackCounterResults(ops []counter.Op, results []limiter.Result) {
+func unpackCounterResults(ops []keyspace.CounterOp, results []limiter.Result) {
 	for i := range ops {
 		if i >= len(results) {
 			return
 		}
 		packed := &results[i]
-		ops[i].Result = counter.Result{
+		ops[i].Result = keyspace.CounterResult{
 			Applied:      packed.Allowed,
 			NeedsProgram: packed.Contended,
 			Before:       packed.Limit,

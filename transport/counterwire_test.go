@@ -5,16 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func sampleUpdate() *limiter.Call {
-	c := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, []counter.Op{
-		{Kind: counter.Add, Flags: counter.Bounded | counter.IfNoExpiry, Value: -3, Min: math.MinInt64, Max: math.MaxInt64,
-			Expiry: counter.Expiry{When: counter.After, Millis: -5}, MaxLife: 7},
-		{Kind: counter.Get},
+	c := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, []keyspace.CounterOp{
+		{Kind: keyspace.OpAdd, Flags: keyspace.Bounded | keyspace.IfNoExpiry, Value: -3, Min: math.MinInt64, Max: math.MaxInt64,
+			Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: -5}, MaxLife: 7},
+		{Kind: keyspace.OpGet},
 	})
 	c.Purpose = limiter.ForReconcile
 	c.Hold = limiter.HoldID{Hi: math.MaxUint64, Lo: 9}
@@ -37,7 +36,7 @@ func TestUpdateOnTheWire(t *testing.T) {
 	if !space.decode(encoded(t, call(1, 2)), new(zoneCache)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
 		t.Errorf("the next call is %+v", space.call)
 	}
-	want.Counter[1].Kind = counter.Merge + 1
+	want.Counter[1].Kind = keyspace.OpMerge + 1
 	body, _ = encodeCall(nil, want)
 	if space.decode(body, new(zoneCache)) {
 		t.Error("accepted an unknown operation")
@@ -46,7 +45,7 @@ func TestUpdateOnTheWire(t *testing.T) {
 
 func TestUpdateInEveryProtocol(t *testing.T) {
 	t.Parallel()
-	want := counter.Result{Applied: true, Existed: true, Before: math.MinInt64, Value: -1, TTL: counter.NoExpiry}
+	want := keyspace.CounterResult{Applied: true, Existed: true, Before: math.MinInt64, Value: -1, TTL: keyspace.NoExpiry}
 	answer := handlerFunc(func(call *limiter.Call, _ []limiter.Result) Code {
 		call.Counter[1].Result = want
 		return CodeOK

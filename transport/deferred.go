@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // deferredReplies tracks a connection's calls whose verdict has a Later. Each reply is written
@@ -27,7 +26,7 @@ const maxDeferred = 8192
 
 // deferReply starts a goroutine that calls later(left) and writes the reply. It reports false,
 // and does nothing, if too many calls are waiting.
-func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result, ops []counter.Op, program *keyspace.Program) bool {
+func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result, ops []keyspace.CounterOp, program *keyspace.Program) bool {
 	l := &c.deferred
 	l.mu.Lock()
 	defer l.mu.Unlock()

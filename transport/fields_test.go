@@ -5,11 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit/fieldtest"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 var errRefused = errors.New("the decoder refuses it")
@@ -115,16 +113,16 @@ func filledCall(op limiter.Op, has ...string) limiter.Call {
 
 func filledUpdate() limiter.Call {
 	filled := fieldtest.Filled[limiter.Call]()
-	filled.Counter[0].Flags = counter.Flags(1)
-	call := countercall.New(limiter.OriginEnvoy, filled.Subject, filled.Counter)
+	filled.Counter[0].Flags = keyspace.OpFlags(1)
+	call := limiter.NewUpdate(limiter.OriginEnvoy, filled.Subject, filled.Counter)
 	call.Hold = filled.Hold
 	call.Purpose = limiter.ForReconcile
-	countercall.SetGroup(&call, filled.Charges[0].Group, nil)
+	limiter.SetCounterGroup(&call, filled.Charges[0].Group, nil)
 	return call
 }
 
 func filledExecute() limiter.Call {
 	program := fieldtest.Filled[keyspace.Program]()
 	program.Runner = struct{ keyspace.Runner }{}
-	return countercall.Execute(1, &program)
+	return limiter.NewExecute(1, &program)
 }

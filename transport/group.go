@@ -6,9 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // callGroup holds the calls of one caller, which waits for them together. The session's lock
@@ -135,7 +134,7 @@ func (s *session) await(ctx context.Context, g *callGroup, first time.Duration) 
 		case g.deadline <= now:
 			return ErrDeadline
 		case left <= 0:
-			return latereply.ErrSilent
+			return limiter.ErrPeerSilent
 		}
 	}
 }
@@ -157,13 +156,13 @@ func (s *session) abandon(g *callGroup, err error) int {
 		}
 		switch {
 		case p.progress == done:
-		case p.progress == queued && !errors.Is(err, latereply.ErrSilent):
+		case p.progress == queued && !errors.Is(err, limiter.ErrPeerSilent):
 			s.queue.remove(p)
 			p.progress = abandoned
 			p.err = unsent
 		case s.health.patience > 0:
 			p.ops = slices.Clone(ops)
-			p.late = &latereply.Error{Cause: err, Done: make(chan struct{}), Counter: p.ops, Program: p.program}
+			p.late = &limiter.LateReplyError{Cause: err, Done: make(chan struct{}), Counter: p.ops, Program: p.program}
 			p.err = p.late
 		default:
 			p.progress = abandoned

@@ -4,10 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // progress is the state of a call. The session's lock guards it.
@@ -34,12 +32,12 @@ type pending struct {
 	sentAt     time.Duration
 	results    []limiter.Result // the caller's; must not be written once the call is abandoned
 	// ops receives the results of an Update. It is replaced when the caller leaves.
-	ops []counter.Op
+	ops []keyspace.CounterOp
 	// program receives the outcome of an Execute. It is replaced when the caller leaves.
 	program *keyspace.Program
 	err     error
 	// late receives the outcome in place of results and err, once the caller has left.
-	late *latereply.Error
+	late *limiter.LateReplyError
 }
 
 // finish completes the call with results or err, unless it was abandoned. After the last call of

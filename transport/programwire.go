@@ -5,10 +5,8 @@ import (
 	"errors"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // An Execute has no charges on the wire. Its subject is followed by MaxLife (uvarint), the number
@@ -46,9 +44,9 @@ func appendControl(b []byte, c *keyspace.Control) []byte {
 // readControl reads the Control of a program with so many keys, and reports whether it is valid.
 func readControl(d *codec.Reader, c *keyspace.Control, keys uint64) bool {
 	c.Action = keyspace.Action(d.Uint8())
-	c.Database = counter.Database(d.Uint8())
+	c.Database = keyspace.Database(d.Uint8())
 	versions := d.Uvarint()
-	if c.Action > keyspace.Flush || c.Database > counter.LastDatabase || versions > keys {
+	if c.Action > keyspace.Flush || c.Database > keyspace.LastDatabase || versions > keys {
 		return false
 	}
 	for range versions {
@@ -63,7 +61,7 @@ func (s *callBuffer) decodeProgram(d *codec.Reader, subject limiter.Subject) boo
 		s.program = new(keyspace.Program)
 	}
 	p := s.program
-	p.MaxLife = int64(min(d.Uvarint(), counter.MaxExpiry))
+	p.MaxLife = int64(min(d.Uvarint(), keyspace.MaxExpiry))
 	p.Keys = p.Keys[:0]
 	p.Reply = reuse(p.Reply)
 	n, hasControl := d.Flagged()
@@ -78,7 +76,7 @@ func (s *callBuffer) decodeProgram(d *codec.Reader, subject limiter.Subject) boo
 		p.Keys = append(p.Keys, d.Uint64())
 	}
 	p.Body = append(reuse(p.Body), d.Bytes(keyspace.MaxBodyBytes)...)
-	s.call = countercall.Execute(subject.Lo, p)
+	s.call = limiter.NewExecute(subject.Lo, p)
 	if len(d.Rest) > 0 {
 		s.call.Purpose = limiter.Purpose(d.Uint8() &^ originBits)
 	}

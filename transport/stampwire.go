@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -46,9 +45,9 @@ func forProtocol(call *limiter.Call, protocol uint8) *limiter.Call {
 	return &older
 }
 
-func isExtended(stamp *durable.Stamp) bool { return stamp.Tier != "" || len(stamp.ShortRaises) > 0 }
+func isExtended(stamp *limiter.Stamp) bool { return stamp.Tier != "" || len(stamp.ShortRaises) > 0 }
 
-func appendShortRaises(b []byte, raises []durable.ShortRaise) []byte {
+func appendShortRaises(b []byte, raises []limiter.ShortRaise) []byte {
 	b = append(b, byte(len(raises))) // at most one for each limit of a policy
 	for _, raise := range raises {
 		b = binary.LittleEndian.AppendUint64(b, raise.Tag)
@@ -58,10 +57,10 @@ func appendShortRaises(b []byte, raises []durable.ShortRaise) []byte {
 }
 
 // decodeShortRaises allocates its result, because copies of the stamp share it.
-func decodeShortRaises(d *codec.Reader) (raises []durable.ShortRaise) {
+func decodeShortRaises(d *codec.Reader) (raises []limiter.ShortRaise) {
 	for range d.Uint8() {
-		raise := durable.ShortRaise{Tag: d.Uint64(), Lasting: d.Varint()}
-		if raise.Lasting < durable.UnknownCount {
+		raise := limiter.ShortRaise{Tag: d.Uint64(), Lasting: d.Varint()}
+		if raise.Lasting < limiter.UnknownCount {
 			d.Fail()
 		}
 		raises = append(raises, raise)
@@ -108,7 +107,7 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 	if stamp.Recorded {
 		flags |= trailerRecorded
 	}
-	if stamp.Intent != (durable.Intent{}) {
+	if stamp.Intent != (limiter.Intent{}) {
 		flags |= trailerIntent
 	}
 	if stamp.Probe {
@@ -162,12 +161,12 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 	if flags&trailerStamp == 0 {
 		return flags == trailerRecheck
 	}
-	s.stamp = durable.Stamp{
-		Ticket:    durable.Ticket{Slot: d.Uint64(), Number: d.Uvarint()},
+	s.stamp = limiter.Stamp{
+		Ticket:    limiter.Ticket{Slot: d.Uint64(), Number: d.Uvarint()},
 		CheckedAt: int64(d.Uint64()),
-		Scope:     durable.Scope{Policy: d.Uint64(), Generation: d.Uvarint()},
+		Scope:     limiter.CounterScope{Policy: d.Uint64(), Generation: d.Uvarint()},
 		Label:     string(d.Bytes(maxLabelBytes)),
-		Listing:   durable.Listing{Key: string(d.Bytes(maxLabelBytes))},
+		Listing:   limiter.Listing{Key: string(d.Bytes(maxLabelBytes))},
 		Recorded:  flags&trailerRecorded != 0,
 		Probe:     flags&trailerProbe != 0,
 	}
@@ -179,7 +178,7 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 		s.stamp.ShortRaises = decodeShortRaises(d)
 	}
 	if flags&trailerIntent != 0 {
-		s.stamp.Intent = durable.Intent{DueAt: int64(d.Uint64()), Calls: string(d.Bytes(durable.MaxIntentBytes))}
+		s.stamp.Intent = limiter.Intent{DueAt: int64(d.Uint64()), Calls: string(d.Bytes(limiter.MaxIntentBytes))}
 	}
 	s.call.Stamp = &s.stamp
 	if flags&trailerEstimates != 0 {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -15,10 +14,10 @@ func stampedCall(op limiter.Op) *limiter.Call {
 	c := call(1, 1)
 	c.Op = op
 	c.Recheck = true
-	c.Stamp = &durable.Stamp{
-		Ticket: durable.Ticket{Slot: 1 << 63, Number: 300}, CheckedAt: 1 << 60,
-		Scope: durable.Scope{Policy: 5, Generation: 1 << 63}, Label: "a\x00label", Recorded: true, Estimates: []int64{700},
-		Intent: durable.Intent{DueAt: 1 << 61, Calls: "the\x00calls"}, Probe: true, Tier: "pro",
+	c.Stamp = &limiter.Stamp{
+		Ticket: limiter.Ticket{Slot: 1 << 63, Number: 300}, CheckedAt: 1 << 60,
+		Scope: limiter.CounterScope{Policy: 5, Generation: 1 << 63}, Label: "a\x00label", Recorded: true, Estimates: []int64{700},
+		Intent: limiter.Intent{DueAt: 1 << 61, Calls: "the\x00calls"}, Probe: true, Tier: "pro",
 	}
 	return c
 }
@@ -30,7 +29,7 @@ func TestStampOnTheWire(t *testing.T) {
 	full := stampedCall(limiter.Settle)
 	empty := call(1, 1)
 	recheck := call(1, 1)
-	empty.Stamp = new(durable.Stamp)
+	empty.Stamp = new(limiter.Stamp)
 	recheck.Op = limiter.Peek // a Take is never rechecked, and uses that bit for Reserve
 	recheck.Recheck = true
 	for _, want := range []*limiter.Call{full, empty, recheck, full, call(1, 1)} {
@@ -67,13 +66,13 @@ func TestAPeerOfRelease07GetsNoTier(t *testing.T) {
 
 func TestInvalidStampDoesNotArrive(t *testing.T) {
 	t.Parallel()
-	for name, stamp := range map[string]durable.Stamp{
+	for name, stamp := range map[string]limiter.Stamp{
 		"long label":        {Label: strings.Repeat("x", maxLabelBytes+1)},
-		"long intent":       {Intent: durable.Intent{Calls: strings.Repeat("x", durable.MaxIntentBytes+1)}},
+		"long intent":       {Intent: limiter.Intent{Calls: strings.Repeat("x", limiter.MaxIntentBytes+1)}},
 		"extra estimate":    {Estimates: []int64{1, 2}},
 		"negative estimate": {Estimates: []int64{-1}},
 		"negative time":     {CheckedAt: -1},
-		"huge number":       {Ticket: durable.Ticket{Number: 1 << 63}},
+		"huge number":       {Ticket: limiter.Ticket{Number: 1 << 63}},
 	} {
 		c := call(1, 1)
 		c.Stamp = &stamp

@@ -11,9 +11,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func mustZone(t testing.TB, name string) *time.Location {
@@ -391,10 +390,10 @@ func TestNumbersOnTheWire(t *testing.T) {
 func TestGroupOnTheWire(t *testing.T) {
 	t.Parallel()
 	const group uint32 = 0xfeed0001
-	update := countercall.New(limiter.OriginEnvoy, limiter.Subject{Lo: 1}, []counter.Op{{Kind: counter.Get}})
+	update := limiter.NewUpdate(limiter.OriginEnvoy, limiter.Subject{Lo: 1}, []keyspace.CounterOp{{Kind: keyspace.OpGet}})
 	var space callBuffer
 	for _, sent := range append(sampleConserving(t), &update) {
-		countercall.SetGroup(sent, group, nil)
+		limiter.SetCounterGroup(sent, group, nil)
 		body, err := encodeCall(nil, sent)
 		if err != nil || !space.decode(body, new(zoneCache)) {
 			t.Fatalf("cannot carry %+v: %v", sent, err)
@@ -405,7 +404,7 @@ func TestGroupOnTheWire(t *testing.T) {
 			}
 		}
 	}
-	if shared := countercall.New(limiter.OriginEnvoy, update.Subject, update.Counter); shared.Charges[0].Group != 0 {
+	if shared := limiter.NewUpdate(limiter.OriginEnvoy, update.Subject, update.Counter); shared.Charges[0].Group != 0 {
 		t.Error("the charges that all updates share have changed")
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -59,7 +57,7 @@ type simulation struct {
 }
 
 func simulate(of setting) (outcome, error) {
-	table := func() *limiter.Table { return nodetable.New(limiter.TableOptions{}) }
+	table := func() *limiter.Table { return limiter.NewNodeTable(limiter.TableOptions{}) }
 	s := &simulation{setting: of, now: int64(time.Hour), owners: table(), central: table(), meter: table()}
 	var ids []string
 	for i := range of.nodes {
@@ -72,7 +70,7 @@ func simulate(of setting) (outcome, error) {
 	}
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // to be repeated, not to be secret
 	keys := rand.NewZipf(random, 1.1, 1, uint64(of.keys-1))
-	charges := []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1, Group: fairmemory.Group(limit.Name)}}
+	charges := []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1, Group: limiter.Group(limit.Name)}}
 	for _, lasts := range []time.Duration{warmUp, of.lasts} {
 		s.outcome = outcome{received: make([]int, of.nodes), excess: s.excess}
 		for end := s.now + int64(lasts); s.now < end; {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/configdiff"
 )
 
@@ -110,7 +110,7 @@ func (d configDiff) verdict() error {
 
 func (d configDiff) text(w *strings.Builder) {
 	// The node has written these texts, so none may start a line of its own.
-	line := func(text string) { fmt.Fprintln(w, escape.Line(text)) }
+	line := func(text string) { fmt.Fprintln(w, plaintext.EscapeLine(text)) }
 	remark := func(label, subject, problem, fix string) {
 		line("")
 		line(label + ": " + subject)

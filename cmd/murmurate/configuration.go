@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
@@ -188,7 +188,7 @@ func firstFaults(all []config.Fault) (first []config.Fault, omitted int) {
 func (sh *shell) warn(warnings []config.Fault) {
 	first, omitted := firstFaults(warnings)
 	for _, w := range first {
-		_, _ = fmt.Fprintln(sh.stderr, "warning:", escape.Text(fmt.Sprint(w)))
+		_, _ = fmt.Fprintln(sh.stderr, "warning:", plaintext.Escape(fmt.Sprint(w)))
 	}
 	if omitted > 0 {
 		_, _ = fmt.Fprintf(sh.stderr, "... and %d more (%d warnings in total)\n", omitted, len(warnings))
@@ -198,7 +198,7 @@ func (sh *shell) warn(warnings []config.Fault) {
 // printFaults prints each of faults to standard error, after a label.
 func (sh *shell) printFaults(label string, faults []config.Fault) {
 	for _, f := range faults {
-		_, _ = fmt.Fprintln(sh.stderr, label, escape.Text(f.String()))
+		_, _ = fmt.Fprintln(sh.stderr, label, plaintext.Escape(f.String()))
 	}
 }
 

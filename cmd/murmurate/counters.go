@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -125,7 +125,7 @@ func (e *existence) notes(notFound string) (text string) {
 		text += notFound + "\n"
 	}
 	if e.Hint != "" {
-		text += escape.Line(e.Hint) + "\n"
+		text += plaintext.EscapeLine(e.Hint) + "\n"
 	}
 	if flags := flagsFor(e.Needs); flags != "" {
 		text += "use: " + flags + "\n"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -106,7 +106,7 @@ func (d decision) unavailable(reason string) error {
 func (d decision) text(w *strings.Builder) {
 	switch {
 	case !d.Allowed && d.Detail != "":
-		w.WriteString("denied: " + escape.Line(d.Detail))
+		w.WriteString("denied: " + plaintext.EscapeLine(d.Detail))
 	case !d.Allowed && d.Cause == limiter.CauseOwnerFull.String():
 		w.WriteString("denied: the key's owner has no room for its counter; raise limiter.max_keys, or add nodes")
 	case !d.Allowed && d.Source == limiter.SourceFailClosed.String():
@@ -145,7 +145,7 @@ func (d decision) left() string {
 func (d decision) details(w *strings.Builder) {
 	fmt.Fprintf(w, " (policy %s, source %s", d.Policy, d.Source)
 	if d.Cause != "" {
-		w.WriteString(", cause " + escape.Line(d.Cause))
+		w.WriteString(", cause " + plaintext.EscapeLine(d.Cause))
 	}
 	w.WriteString(")\n")
 	if len(d.Limits) > 1 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/doctor"
 )
 
@@ -80,7 +80,7 @@ func (r doctorReport) verdict() error {
 
 func (r doctorReport) text(w *strings.Builder) {
 	// Another member wrote these texts, so none may start a line of its own.
-	line := func(text string) { fmt.Fprintln(w, escape.Line(text)) }
+	line := func(text string) { fmt.Fprintln(w, plaintext.EscapeLine(text)) }
 	for _, f := range r.Findings {
 		line(fmt.Sprintf("%s: %s (%s)", f.Level, f.Check, r.where(f.Nodes)))
 		line("  " + f.Problem)

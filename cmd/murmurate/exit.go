@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
 // The exit codes of every command.
@@ -82,9 +82,9 @@ func (sh *shell) complain(cmd *cobra.Command, err error) {
 	switch exitCode(err) {
 	case exitOK, exitDenied:
 	case exitConfig:
-		_, _ = fmt.Fprintln(sh.stderr, escape.Text(err.Error())) // every fault on a line of its own
+		_, _ = fmt.Fprintln(sh.stderr, plaintext.Escape(err.Error())) // every fault on a line of its own
 	case exitUsage:
-		_, _ = fmt.Fprintf(sh.stderr, "murmurate: %s\nRun '%s --help' for usage.\n", escape.Text(err.Error()), cmd.CommandPath())
+		_, _ = fmt.Fprintf(sh.stderr, "murmurate: %s\nRun '%s --help' for usage.\n", plaintext.Escape(err.Error()), cmd.CommandPath())
 	default:
 		sh.note(err.Error())
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/limittext"
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -232,7 +231,7 @@ func explainLimit(name string, l *limiter.Limit) explainedLimit {
 		Name: name, Algorithm: spec.Algorithm, Limit: l.Count, WindowMS: policy.WindowOf(l).Milliseconds(), Burst: l.Burst,
 		Unit: l.UnitLabel(), Soft: l.Soft, NotifyAt: spec.NotifyAt, Anchor: l.Anchor, StartsAt: spec.StartsAt,
 	}
-	if begins, ok := billinganchor.Of(l.Anchor); ok {
+	if begins, ok := limiter.CycleOf(l.Anchor); ok {
 		e.Anchor = begins.Day
 		e.StartsAt = begins.Clock()
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -92,8 +92,8 @@ type typedRequest struct {
 	policy.Attributes
 	policy.Claims
 	policy.Body
-	requestinfo.BodyDoubts
-	requestinfo.ClaimLists
+	httpsyntax.BodyDoubts
+	httpsyntax.ClaimLists
 }
 
 // configure applies the settings that say how a node reads a request. It returns notes
@@ -117,8 +117,8 @@ func (r *typedRequest) configure(cfg *config.Config) (notes []string, err error)
 	}
 	r.Claims, _ = r.Attributes.(policy.Claims)
 	r.Body, _ = r.Attributes.(policy.Body)
-	r.BodyDoubts, _ = r.Attributes.(requestinfo.BodyDoubts)
-	r.ClaimLists, _ = r.Attributes.(requestinfo.ClaimLists)
+	r.BodyDoubts, _ = r.Attributes.(httpsyntax.BodyDoubts)
+	r.ClaimLists, _ = r.Attributes.(httpsyntax.ClaimLists)
 	peer, _ := client.Of(&http.Request{RemoteAddr: r.request.RemoteAddr})
 	if name := cfg.HTTP.ClientIPHeader; r.Addr() == peer && r.request.Header.Get(name) != "" {
 		notes = append(notes, http.CanonicalHeaderKey(name)+" did not change the client's address: it counts only if --ip is in http.trusted_proxies")

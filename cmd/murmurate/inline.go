@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // countersElsewhere returns the counters of t under one-line limits and under policies that only other members
@@ -18,7 +18,7 @@ func (c *client) countersElsewhere(ctx context.Context, t target) (found []count
 	own, err := c.policyNames(ctx)
 	for _, s := range report.Policies {
 		isForeign := err == nil && !slices.Contains(own, s.Policy)
-		isElsewhere := isForeign || policyset.IsInline(s.Policy)
+		isElsewhere := isForeign || policy.IsInline(s.Policy)
 		if !isElsewhere || s.Counters == nil {
 			continue
 		}
@@ -40,7 +40,7 @@ func findsNothing(c *counters, err error) bool {
 
 // allInline reports whether all are the counters of one-line limits.
 func allInline(all []counters) bool {
-	return !slices.ContainsFunc(all, func(c counters) bool { return !policyset.IsInline(c.Policy) })
+	return !slices.ContainsFunc(all, func(c counters) bool { return !policy.IsInline(c.Policy) })
 }
 
 // policyFlags lists the flags that select the policies of all.

@@ -7,10 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/ratelist"
-	"github.com/murmurate/murmurate/internal/web/policyset"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // limitOptions are what may follow the rate of a limit.
@@ -26,8 +24,8 @@ var bareNumber = regexp.MustCompile(`^\d[\d.,_]*[kKMG]?$`)
 func splitRateLists(flags []string, policyName string) []string {
 	var limits []string
 	for _, text := range flags {
-		if _, err := routelimit.ParseRate(text); err == nil && policyset.IsInline(policyName) {
-			limits = append(limits, ratelist.Split(text, policy.MaxInlineLimits)...)
+		if _, err := routelimit.ParseRate(text); err == nil && policy.IsInline(policyName) {
+			limits = append(limits, policy.SplitRates(text, policy.MaxInlineLimits)...)
 		} else {
 			limits = append(limits, text)
 		}
@@ -82,7 +80,7 @@ func setRate(s *policy.LimitSpec, rate, policyName string) error {
 	if s.IsChange() {
 		return nil // only the node knows its unit
 	}
-	if policyset.IsInline(policyName) {
+	if policy.IsInline(policyName) {
 		rate = routelimit.SpellMinute(rate)
 	}
 	err := s.Set("rate", rate)

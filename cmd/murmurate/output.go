@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
 // format is the value of -o.
@@ -45,14 +45,14 @@ type finding interface {
 // escapes in place of the characters that a terminal would act on or hide.
 func (sh *shell) print(f finding) error {
 	var text strings.Builder
-	makeSafe := escape.Text
+	makeSafe := plaintext.Escape
 	if sh.output == formatJSON {
 		encoder := json.NewEncoder(&text)
 		encoder.SetEscapeHTML(false)
 		if err := encoder.Encode(f); err != nil {
 			return err
 		}
-		makeSafe = escape.JSON
+		makeSafe = plaintext.EscapeJSON
 	} else {
 		f.text(&text)
 	}
@@ -62,7 +62,7 @@ func (sh *shell) print(f finding) error {
 
 // note writes a line on standard error, where it does not mix with a command's result.
 func (sh *shell) note(text string) {
-	_, _ = fmt.Fprintf(sh.stderr, "murmurate: %s\n", escape.Text(text))
+	_, _ = fmt.Fprintf(sh.stderr, "murmurate: %s\n", plaintext.Escape(text))
 }
 
 // table writes rows in columns; the first row is the header.
@@ -71,7 +71,7 @@ func table(w *strings.Builder, rows [][]string) {
 	for _, row := range rows {
 		cells := make([]string, len(row))
 		for i := range row {
-			cells[i] = escape.Line(row[i])
+			cells[i] = plaintext.EscapeLine(row[i])
 		}
 		_, _ = io.WriteString(columns, strings.Join(cells, "\t")+"\n") // memory takes all
 	}

@@ -8,8 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/murmurate/murmurate/internal/base/atomicfile"
-	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 )
 
 // outputFile is the destination that the user has named for a backup or a report.
@@ -38,7 +37,7 @@ func createOutput(path string) (outputFile, error) {
 		}
 	}
 
-	file, err := atomicfile.CreateTemp(path, ".murmurate-*.tmp")
+	file, err := safefile.CreateTemp(path, ".murmurate-*.tmp")
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		// The draft's random name would mean nothing to the user.
 		return nil, fmt.Errorf("cannot create a file in %s: %w", filepath.Dir(path), failed.Err)
@@ -50,14 +49,14 @@ func createOutput(path string) (outputFile, error) {
 }
 
 // atomicOutput replaces a regular file.
-type atomicOutput struct{ *atomicfile.File }
+type atomicOutput struct{ *safefile.File }
 
 func (o atomicOutput) Commit() error {
 	if err := o.File.Commit(); err != nil {
 		return err
 	}
 	// The file is complete, so it is no failure if the directory cannot be opened or synced.
-	_ = dirsync.Sync(os.Open, filepath.Dir(o.Name()))
+	_ = safefile.SyncDir(os.Open, filepath.Dir(o.Name()))
 	return nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -164,7 +163,7 @@ func (l overrideList) notesText(w *strings.Builder) {
 		for _, warning := range slices.Compact(warnings) { // the list is sorted by policy
 			fmt.Fprintf(w, "unused: %s\n", printable(warning))
 		}
-		fmt.Fprintf(w, "fix: %s\n", policyset.SilenceFix)
+		fmt.Fprintf(w, "fix: %s\n", policy.SilenceFix)
 	}
 	if slices.ContainsFunc(l.Overrides, func(o overrideStatus) bool { return o.InForceUnknown }) {
 		w.WriteString("\nunknown: this node cannot read the policies of some members; murmurate why KEY names them\n")

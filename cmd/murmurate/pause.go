@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -55,7 +55,7 @@ example attr:account=KEY).
 					return err
 				}
 				if len(entries) > 0 && len(keys) == 1 && !strings.Contains(t.key, "=") {
-					_, _ = fmt.Fprintf(sh.stderr, "warning: this pauses only checks that give KEY itself; to pause requests, describe their key (%s) with the request flags\n", escape.Line(strings.Join(entries, ", ")))
+					_, _ = fmt.Fprintf(sh.stderr, "warning: this pauses only checks that give KEY itself; to pause requests, describe their key (%s) with the request flags\n", plaintext.EscapeLine(strings.Join(entries, ", ")))
 				}
 			}
 			result := paused{length: length}

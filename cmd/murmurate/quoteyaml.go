@@ -5,19 +5,19 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
-// quoteYAML puts the values that escape.Text would change in double quotes, where YAML reads
+// quoteYAML puts the values that plaintext.Escape would change in double quotes, where YAML reads
 // an escape as the character itself.
 func quoteYAML(document string) string {
 	var root yaml.Node
-	if escape.Text(document) == document || yaml.Unmarshal([]byte(document), &root) != nil {
+	if plaintext.Escape(document) == document || yaml.Unmarshal([]byte(document), &root) != nil {
 		return document
 	}
 	var quote func(n *yaml.Node)
 	quote = func(n *yaml.Node) {
-		if escape.Text(n.Value) != n.Value {
+		if plaintext.Escape(n.Value) != n.Value {
 			n.Style = yaml.DoubleQuotedStyle
 		}
 		for _, child := range n.Content {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -187,11 +187,11 @@ func (r resetKey) text(w *strings.Builder) {
 	}
 	w.WriteString(r.notes("no counter existed for this key, so nothing changed"))
 	for _, name := range r.billed.Kept {
-		fmt.Fprintf(w, "kept: the durable or billed usage of %s; --limit %[1]s deletes it\n", escape.Line(name))
+		fmt.Fprintf(w, "kept: the durable or billed usage of %s; --limit %[1]s deletes it\n", plaintext.EscapeLine(name))
 	}
 	for _, c := range r.billed.Cleared {
-		u := unit(escape.Line(c.Unit))
-		fmt.Fprintf(w, "deleted: %s %s of %s\n", u.number(c.Used), u.name(), escape.Line(c.Name))
+		u := unit(plaintext.EscapeLine(c.Unit))
+		fmt.Fprintf(w, "deleted: %s %s of %s\n", u.number(c.Used), u.name(), plaintext.EscapeLine(c.Name))
 	}
 }
 

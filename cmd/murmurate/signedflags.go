@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/cost/signedcost"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // signedFlags is like flags for an adjustment, whose numbers may be negative.
@@ -22,7 +22,7 @@ func (c *charge) signedFlags(cmd *cobra.Command) {
 func explainBareNumber(cmd *cobra.Command, err error) error {
 	if flag, ok := errors.AsType[misspelt](err); ok {
 		number := "-" + flag.GetSpecifiedShortnames()
-		if _, invalid := signedcost.ParseSize(number); invalid == nil {
+		if _, invalid := policy.ParseSignedSize(number); invalid == nil {
 			return usagef("%s needs a flag: write --cost %[1]s", number)
 		}
 	}
@@ -35,7 +35,7 @@ func (f *signedCostFlag) Type() string   { return "cost" }
 func (f *signedCostFlag) String() string { return strconv.FormatInt(int64(*f), 10) }
 
 func (f *signedCostFlag) Set(s string) error {
-	n, err := signedcost.ParseSize(s)
+	n, err := policy.ParseSignedSize(s)
 	*f = signedCostFlag(n)
 	return err
 }
@@ -43,12 +43,12 @@ func (f *signedCostFlag) Set(s string) error {
 type signedCostsFlag struct{ *costsFlag }
 
 func (f signedCostsFlag) Set(s string) error {
-	parse := func(_, written string) (int64, error) { return signedcost.ParseSize(written) }
+	parse := func(_, written string) (int64, error) { return policy.ParseSignedSize(written) }
 	return addPairs(f.costsFlag, s, parse, "write each cost as NAME=N, such as tokens=-500")
 }
 
 type signedAmountsFlag struct{ *amountsFlag }
 
 func (f signedAmountsFlag) Set(s string) error {
-	return addPairs(f.amountsFlag, s, signedcost.ParseCharge, "write each amount as CURRENCY=AMOUNT, such as usd=-2.50")
+	return addPairs(f.amountsFlag, s, policy.ParseSignedCharge, "write each amount as CURRENCY=AMOUNT, such as usd=-2.50")
 }

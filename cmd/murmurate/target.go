@@ -10,8 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/pasted"
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -83,7 +82,7 @@ func (f *targetFlags) target(cmd *cobra.Command, args []string) (t target, err e
 	case len(given) > 1:
 		return t, usagef("%s cannot be combined: give one of them", strings.Join(given, " and "))
 	case len(args) == 1:
-		t.key = pasted.Key(args[0])
+		t.key = plaintext.PastedKey(args[0])
 		return t, checkLookup("KEY", t.key)
 	case f.cidr != "":
 		if _, err := policy.ParseAddressRange(f.cidr); err != nil {
@@ -114,7 +113,7 @@ func (f *targetFlags) attributes() (map[string]any, error) {
 	if slices.ContainsFunc(all, func(s string) bool { return !utf8.ValidString(s) }) { // JSON would change them
 		return nil, usagef("the request flags must be valid UTF-8")
 	}
-	ip := pasted.Key(f.ip)
+	ip := plaintext.PastedKey(f.ip)
 	if addr, err := netip.ParseAddr(ip); ip != "" && (err != nil || addr.Zone() != "") {
 		return nil, usagef("--ip must be one IP address without port or zone, such as 203.0.113.9")
 	}
@@ -177,7 +176,7 @@ func flagsFor(entries []string) string {
 	var flags []string
 	for _, entry := range entries {
 		source, _, _ := strings.Cut(entry, "|") // the first alternative
-		kind, name, _ := strings.Cut(sourcetext.Bare(source), ":")
+		kind, name, _ := strings.Cut(policy.BareSource(source), ":")
 		kind, _, _ = strings.Cut(kind, "/") // ip/24
 		var flag string
 		switch kind {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/base/pasted"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -55,7 +55,7 @@ loopback and has no tokens.`,
 				return usagef("unexpected argument %q", args[1])
 			}
 			if len(args) == 1 {
-				q.Key = pasted.Key(args[0])
+				q.Key = plaintext.PastedKey(args[0])
 				if err := checkLookup("KEY", q.Key); err != nil {
 					return err
 				}

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -144,7 +144,7 @@ func (*usageTable) end(time.Time) string { return "" }
 func (*usageTable) fail() string { return "" }
 
 func newUsageLine(row *policy.UsageRow) usageLine {
-	key := escape.Line(row.Key)
+	key := plaintext.EscapeLine(row.Key)
 	if key == "" {
 		key = row.Fingerprint.String()
 	}
@@ -152,11 +152,11 @@ func newUsageLine(row *policy.UsageRow) usageLine {
 	if row.Final {
 		final = "yes"
 	}
-	u := unit(escape.Line(row.Unit))
+	u := unit(plaintext.EscapeLine(row.Unit))
 	return usageLine{
-		key, escape.Line(row.Name),
+		key, plaintext.EscapeLine(row.Name),
 		u.number(row.Used), u.number(row.Limit), u.number(row.Excess), u.name(),
-		periodBound(row.Start), periodBound(row.End), final, cmp.Or(escape.Line(row.Tier), "-"),
+		periodBound(row.Start), periodBound(row.End), final, cmp.Or(plaintext.EscapeLine(row.Tier), "-"),
 	}
 }
 

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/pasted"
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
-	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -40,13 +38,13 @@ func (c *client) keyWords(ctx context.Context, given string, s *keyStatus) []str
 	}
 
 	// The node may have found a key that really has spaces, or a tenant that is named "global".
-	key := pasted.Key(given)
+	key := plaintext.PastedKey(given)
 	if (key != given || key == global) && !c.finds(ctx, target{key: key}, s) {
 		return nil
 	}
 
 	// A policy keyed by a header counts a request without it by its address, but takes a key for the header's value.
-	if _, err := netip.ParseAddr(key); err == nil && !policyset.IsInline(s.Policy) && !c.isKeyedByAddress(ctx, s.Policy) {
+	if _, err := netip.ParseAddr(key); err == nil && !policy.IsInline(s.Policy) && !c.isKeyedByAddress(ctx, s.Policy) {
 		if c.finds(ctx, target{Attributes: map[string]any{"ip": key}}, s) {
 			return []string{"--ip", key}
 		}
@@ -77,7 +75,7 @@ func (c *client) isKeyedByAddress(ctx context.Context, policyName string) bool {
 		return false
 	}
 	isAddress := func(source string) bool {
-		kind, _, _ := strings.Cut(sourcetext.Bare(source), "/") // ip/24
+		kind, _, _ := strings.Cut(policy.BareSource(source), "/") // ip/24
 		return kind == string(policy.KeyIP)
 	}
 	for _, p := range list.Policies {
@@ -101,7 +99,7 @@ func (f *targetFlags) requestWords() (words []string) {
 	add("-H", f.headers...)
 	add("--query", f.query...)
 	add("--cookie", f.cookies...)
-	add("--ip", pasted.Key(f.ip))
+	add("--ip", plaintext.PastedKey(f.ip))
 	add("--method", f.method)
 	add("--host", f.host)
 	add("--path", f.path)

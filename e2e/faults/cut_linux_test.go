@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/timing"
 )
@@ -182,7 +182,7 @@ func waitAmongBusyNodes(outcomes []*outcome) time.Duration {
 			delay = max(delay, side.Stood)
 		}
 	}
-	if delay < load.MinDelay {
+	if delay < overload.MinDelay {
 		return 0
 	}
 	return timing.BusyDeadline + min(timing.Slack(delay, 0), timing.Overtime)

@@ -81,8 +81,8 @@ func TestLongOverload(t *testing.T) {
 	})
 }
 
-// overload is three nodes on one core that get too many requests.
-type overload struct {
+// overloadTrial is three nodes on one core that get too many requests.
+type overloadTrial struct {
 	*trial
 	lasts time.Duration
 	// peak is the checks a second that a moderate load has got. Without it, only counts are judged.
@@ -91,22 +91,22 @@ type overload struct {
 	sent      bulkCounts // all of the load, since the nodes started
 }
 
-func newEmbeddedOverload(t *testing.T, lasts time.Duration) *overload {
+func newEmbeddedOverload(t *testing.T, lasts time.Duration) *overloadTrial {
 	o := floodOptions{ClusterOptions: harness.ClusterOptions{Size: 3}, embedded: true, oneCore: true}
-	return &overload{trial: newFloodTrial(t, o), lasts: lasts}
+	return &overloadTrial{trial: newFloodTrial(t, o), lasts: lasts}
 }
 
-func newQuotaOverload(t *testing.T, lasts time.Duration, env ...string) *overload {
+func newQuotaOverload(t *testing.T, lasts time.Duration, env ...string) *overloadTrial {
 	o := floodOptions{ClusterOptions: harness.ClusterOptions{Size: 3, Disks: true, Config: overloadPolicies, Env: env}, oneCore: true}
-	return &overload{trial: newFloodTrial(t, o), lasts: lasts}
+	return &overloadTrial{trial: newFloodTrial(t, o), lasts: lasts}
 }
 
-func (o *overload) judgesSpeed() bool { return o.peak > 0 }
+func (o *overloadTrial) judgesSpeed() bool { return o.peak > 0 }
 
 // browse calls a route as one of so many users that none reaches the limit.
 func browse(c *plainConn) bulkCounts { return c.visit("/browse", strconv.Itoa(rand.IntN(20_000))) }
 
-func (o *overload) measurePeak(connections int, call func(*plainConn) bulkCounts) {
+func (o *overloadTrial) measurePeak(connections int, call func(*plainConn) bulkCounts) {
 	warmUp := startSpike(o.Nodes, connections, call)
 	time.Sleep(time.Second)
 	o.sent.add(warmUp.finish())
@@ -122,7 +122,7 @@ func (o *overload) measurePeak(connections int, call func(*plainConn) bulkCounts
 }
 
 // overloadWith runs a spike, and stops the bystanders when it ends.
-func (o *overload) overloadWith(s *spike, call func(*plainConn) bulkCounts, beside ...*bystanders) {
+func (o *overloadTrial) overloadWith(s *spike, call func(*plainConn) bulkCounts, beside ...*bystanders) {
 	defer s.finish()
 	cores := o.cores(func() { time.Sleep(o.lasts) })
 	rate := s.stop()
@@ -222,7 +222,7 @@ func (c *trial) exhaustLogins(who string, guessers []*guesser) {
 		len(guessers), who, least, most, serviceLogins, all.admitted-serviceLogins*len(guessers), all)
 }
 
-func (o *overload) spikeOfConnections(connections int) {
+func (o *overloadTrial) spikeOfConnections(connections int) {
 	spent := o.newGuessers(o.Nodes, 60)
 	abusers := o.newGuessers(o.Nodes, 30)
 	o.exhaustLogins("keys before the spike", spent)
@@ -247,7 +247,7 @@ func (o *overload) spikeOfConnections(connections int) {
 	o.Require(light.counts.denied == 0, "first logins: %v; p50 %v, p99 %v; want none denied", light.counts, light.percentile(50), light.percentile(99))
 }
 
-func (o *overload) spikeOfBatches(connections, size int) {
+func (o *overloadTrial) spikeOfBatches(connections, size int) {
 	call := randomBatches("bulk", bulkCustomers, size)
 	s := startSpike(o.Nodes, connections, call)
 	quotas := startBystanders(o.T, 50, o.firstChecks("quota"))
@@ -260,7 +260,7 @@ func (o *overload) spikeOfBatches(connections, size int) {
 	o.Require(agrees, "%s", figures)
 }
 
-func (o *overload) requireServed(who string, b *bystanders) {
+func (o *overloadTrial) requireServed(who string, b *bystanders) {
 	o.T.Helper()
 	failed := acceptance.Percent(b.counts.failed(), b.counts.total())
 	o.Require(failed < 1 && b.counts.denied == 0, "%.1f%% of %s failed, want under 1%% and none denied (%v)", failed, who, b.counts)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/jwtauth"
 	"github.com/murmurate/murmurate/policy"
 )

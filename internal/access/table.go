@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // Header carries a token when Authorization belongs to someone else, as it does in a gateway's request.
@@ -128,4 +128,4 @@ func HasToken(h http.Header) bool { return bearer(h) != "" || HeaderToken(h) != 
 func bearer(h http.Header) string { return token.Bearer(h.Get("Authorization")) }
 
 // HeaderToken returns the token in [Header]. A gateway adds its own after any that its client has sent.
-func HeaderToken(h http.Header) string { return httptext.LastHeaderValue(h, Header) }
+func HeaderToken(h http.Header) string { return httpsyntax.LastHeaderValue(h, Header) }

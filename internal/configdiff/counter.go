@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -120,7 +119,7 @@ func termsOf(p *policy.Policy, l *limiter.Limit) string {
 	}
 	if from := countFrom(p, own.Name).From; from != "" {
 		for text := range strings.SplitSeq(from, "|") {
-			terms.CountFrom = append(terms.CountFrom, sourcetext.Bare(text)) // functions do not apply to a count
+			terms.CountFrom = append(terms.CountFrom, policy.BareSource(text)) // functions do not apply to a count
 		}
 	}
 	return Hash(terms)

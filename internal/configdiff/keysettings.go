@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -140,7 +139,7 @@ func withLengths(key []string, node policy.AddressBits) (written []string) {
 		for i, text := range texts {
 			if s := parseSource(text); isAddress(s) {
 				lengths := s.lengthsOn(node)
-				texts[i] = strings.Replace(text, sourcetext.Bare(text), fmt.Sprintf("ip/%d/%d", lengths.IPv4, lengths.IPv6), 1)
+				texts[i] = strings.Replace(text, policy.BareSource(text), fmt.Sprintf("ip/%d/%d", lengths.IPv4, lengths.IPv6), 1)
 			}
 		}
 		written = append(written, strings.Join(texts, "|"))

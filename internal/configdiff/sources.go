@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -23,10 +22,10 @@ type source struct {
 type functions struct{ lower, trim bool }
 
 func parseSource(written string) source {
-	if function, inner, _ := sourcetext.Cut(written); function != "" {
+	if function, inner, _ := policy.CutSourceFunction(written); function != "" {
 		s := parseSource(inner)
-		s.lower = s.lower || function == sourcetext.Lower
-		s.trim = s.trim || function == sourcetext.Trim
+		s.lower = s.lower || function == policy.FunctionLower
+		s.trim = s.trim || function == policy.FunctionTrim
 		return s
 	}
 

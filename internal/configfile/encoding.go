@@ -3,13 +3,13 @@ package configfile
 import (
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/base/bom"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
 // DecodeText returns data as UTF-8 without a byte order mark. It accepts UTF-8,
 // and UTF-16 that begins with a byte order mark.
 func DecodeText(data []byte) ([]byte, *Error) {
-	text, err := bom.Decode(data)
+	text, err := plaintext.Decode(data)
 	if err != nil {
 		return nil, errorf(lineAt(text, len(text)), "%v", err)
 	}

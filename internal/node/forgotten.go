@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -51,7 +50,7 @@ func (n *Node) Forgotten() map[string]uint64 {
 // policyOf returns the name of the policy that has the given group.
 func (n *Node) policyOf(id uint32) string {
 	for _, name := range n.Policies().Names() {
-		if fairmemory.Group(name) == id {
+		if limiter.Group(name) == id {
 			return name
 		}
 	}

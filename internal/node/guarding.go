@@ -9,8 +9,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/guard"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -34,7 +34,7 @@ func (n *Node) openGuard() (err error) {
 		HasDisk: n.options.DataDir != "", HasSeeds: !n.options.Alone && len(n.options.Join) > 0,
 		Owners: n.otherOwners, Clients: n.clientsByPolicies, Isolated: n.isolated, PoliciesOf: n.known.Of, Suspend: n.suspend,
 		PoliciesDiffer: func() bool { return len(n.otherDigests()) > 0 },
-		Scope:          func(name string) durable.Scope { return n.index.Scope(name) }, // the index does not exist yet
+		Scope:          func(name string) limiter.CounterScope { return n.index.Scope(name) }, // the index does not exist yet
 	}
 	n.guard, err = guard.Open(o, guard.Counters(n.Policies()), n.settings)
 	if err != nil {

@@ -8,12 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
-	"github.com/murmurate/murmurate/internal/web/policyset"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // InlinePolicies returns those that any member lists.
@@ -36,10 +34,10 @@ func (n *Node) findInline(ctx context.Context, name string) *policy.Inline {
 
 // setWithCounters returns the set in which to find the counters of a policy. The error is a policy.ErrInput.
 func (n *Node) setWithCounters(ctx context.Context, name string) (*policy.Set, error) {
-	if !policyset.IsInline(name) {
+	if !policy.IsInline(name) {
 		return n.setWithConfigured(ctx, name)
 	}
-	if p := policyset.Declared(ctx, name); p != nil {
+	if p := policy.Declared(ctx, name); p != nil {
 		return p.Set()
 	}
 	p := n.findInline(ctx, name)
@@ -53,7 +51,7 @@ func (n *Node) setWithCounters(ctx context.Context, name string) (*policy.Set, e
 // setWithOverrides is like setWithCounters, but an inline policy need not be listed. A configured one need
 // not exist if t has an override, so that the overrides of a removed policy can be read and removed.
 func (n *Node) setWithOverrides(t *policy.Target) (*policy.Set, error) {
-	if policyset.IsInline(t.Policy) {
+	if policy.IsInline(t.Policy) {
 		return n.findInline(context.Background(), t.Policy).Set()
 	}
 	set, err := n.setWithConfigured(context.Background(), t.Policy)
@@ -77,7 +75,7 @@ var errNoDelays = &policy.InputError{
 // prepareOverride returns the set in which to store o. For an inline policy, it names each limit of o after the one
 // that it replaces, because separate checks may declare different limits under one name.
 func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *policy.Set, warnings []string, err error) {
-	if !policyset.IsInline(t.Policy) {
+	if !policy.IsInline(t.Policy) {
 		set, err = n.setWithConfigured(context.Background(), t.Policy)
 		return set, nil, err
 	}
@@ -113,7 +111,7 @@ func (n *Node) prepareOverride(t *policy.Target, o *policy.Override) (set *polic
 		if err != nil {
 			return nil, nil, err
 		}
-		if algos.Of(l.Algorithm).Queues && !declared.Delays() {
+		if l.Algorithm.Properties().Queues && !declared.Delays() {
 			return nil, nil, errNoDelays
 		}
 		o.Limits[i].Name = own

@@ -12,8 +12,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/discovery"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -229,7 +229,7 @@ func (n *Node) connect(self transport.Identity, placement *lazyPlacement, feed t
 			Feed:        feed,
 			OnDemand:    onDemand,
 			Timeout:     n.driver.Timeout,
-			Patience:    latereply.Patience(n.options.Deadline),
+			Patience:    limiter.PeerPatience(n.options.Deadline),
 			TLS:         tlsConfig,
 			DialContext: dial,
 			Handshakes:  handshakes,

@@ -20,7 +20,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/doctor"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/backup"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -36,9 +35,10 @@ import (
 	"github.com/murmurate/murmurate/internal/node/peerpolicies"
 	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/node/usage"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -89,7 +89,7 @@ type Node struct {
 	// serverFindings is nil unless SetServerFindings was called.
 	serverFindings atomic.Pointer[func() []doctor.Finding]
 
-	queue  *admission.Queue
+	queue  *overload.Queue
 	engine *decide.Engine
 	runner keyspace.Runner // nil unless the Redis listener is linked
 	leases *lease.Keeper

@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/usage"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -64,7 +63,7 @@ func (n *Node) addStoredKeys(ctx context.Context, list []policy.RuntimeOverride)
 
 	unknown := make(map[string][]*policy.RuntimeOverride)
 	for i := range list {
-		if o := &list[i]; o.Key == "" && o.Network == "" && !policyset.IsInline(o.Policy) {
+		if o := &list[i]; o.Key == "" && o.Network == "" && !policy.IsInline(o.Policy) {
 			unknown[o.Policy] = append(unknown[o.Policy], o)
 		}
 	}
@@ -85,7 +84,7 @@ func (n *Node) addStoredKeys(ctx context.Context, list []policy.RuntimeOverride)
 
 // eraseOverrideKeys deletes the text of t's key from its overrides, and reports whether any had it.
 func (n *Node) eraseOverrideKeys(t *policy.Target) (hadKey bool, err error) {
-	if policyset.IsInline(t.Policy) {
+	if policy.IsInline(t.Policy) {
 		return false, nil
 	}
 	found, _ := n.overridesOf(t) // the erasure reports an invalid target

@@ -7,11 +7,10 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -36,7 +35,7 @@ type peerHandler struct {
 	// Table holds the Owner's counters.
 	Table *limiter.Table
 	// Meter says how busy the node is.
-	Meter *load.Meter
+	Meter *overload.Meter
 	// Runner runs programs. It may be nil.
 	Runner keyspace.Runner
 }
@@ -85,7 +84,7 @@ func (h peerHandler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
 func (h peerHandler) holdLater(call *limiter.Call, results []limiter.Result) transport.Later {
 	// The connection reuses the call's memory, except for the parts that receive the outcome. It
 	// encodes the reply from those, so the copy must share them.
-	held := latereply.Clone(call)
+	held := limiter.CloneCall(call)
 	held.Counter = call.Counter
 	return func(within time.Duration) transport.Verdict { return h.hold(held, results, within) }
 }

@@ -8,11 +8,9 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -20,11 +18,11 @@ import (
 func TestHeldUpdateReceivesItsResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
+		table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
 		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clustertypes.NewClock()})
-		h := peerHandler{Owner: owner, Table: table, Meter: new(load.Meter)}
-		ops := []counter.Op{{Kind: counter.Add, Value: 3}}
-		call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
+		h := peerHandler{Owner: owner, Table: table, Meter: new(overload.Meter)}
+		ops := []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 3}}
+		call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
 
 		later := h.holdLater(&call, make([]limiter.Result, 1))
 		verdict := later(time.Second)
@@ -36,14 +34,14 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 
 func TestCallThatMayBeStaleDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
+	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
 	clock := clustertypes.NewClock()
 	export := func(e *clustertypes.ElsewhereError) error { return &cluster.ElsewhereError{Holder: e.Holder} }
 	withoutLease := driver.New(driver.Options{Table: table, Clock: clock, Export: export})
 	defer withoutLease.Close()
 	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clock, Driver: withoutLease})
-	h := peerHandler{Owner: owner, Table: table, Meter: new(load.Meter)}
-	call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, []counter.Op{{Kind: counter.Add, Value: 3}})
+	h := peerHandler{Owner: owner, Table: table, Meter: new(overload.Meter)}
+	call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 3}})
 	table.Open(ring.Partition(call.Subject.Point()))
 
 	results := make([]limiter.Result, 1)
@@ -62,11 +60,11 @@ func (poolingOwner) UsesPool(*limiter.Call) bool { return true }
 
 func TestCallThatMayBeStaleStaysOutOfThePool(t *testing.T) {
 	t.Parallel()
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
+	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
 	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clustertypes.NewClock()})
 	h := peerHandler{Owner: poolingOwner{owner}, Table: table}
-	ops := []counter.Op{{Kind: counter.Add, Value: 3}}
-	call := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
+	ops := []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 3}}
+	call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
 
 	results := make([]limiter.Result, 1)
 	if v := h.HandleMaybeStale(&call, results); v.Code != transport.CodeElsewhere {

@@ -6,7 +6,6 @@ import (
 	"maps"
 
 	"github.com/murmurate/murmurate/internal/node/peerpolicies"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -84,7 +83,7 @@ func (n *Node) setWithConfigured(ctx context.Context, name string) (*policy.Set,
 		return set, &policy.InputError{Field: "policy", Detail: detail, Unknown: true}
 	}
 	if policy.ValidName(name) {
-		return set, policyset.Unread(name, unread)
+		return set, policy.Unread(name, unread)
 	}
 	return set, nil
 }
@@ -96,7 +95,7 @@ func (n *Node) lacksPolicy(ctx context.Context, name string) error {
 	}
 	set, unread := n.known.Find(ctx)
 	if _, err := set.Policy(name); err != nil {
-		return policyset.Unread(name, unread)
+		return policy.Unread(name, unread)
 	}
 	detail := fmt.Sprintf("only other members have the policy %q: send this call to one of them, or give this node the policy", name)
 	return &policy.InputError{Field: "policy", Detail: detail, Unknown: true}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/node/denials"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -31,7 +30,7 @@ type policyKey struct {
 
 // keyInNamedPolicy resolves t in the policy that it names. The error is a policy.ErrInput.
 func (n *Node) keyInNamedPolicy(ctx context.Context, t policy.Target) (policyKey, error) {
-	if policyset.IsInline(t.Policy) {
+	if policy.IsInline(t.Policy) {
 		return n.keyInInline(n.findInline(ctx, t.Policy), t)
 	}
 	set, err := n.setWithConfigured(ctx, t.Policy)
@@ -145,7 +144,7 @@ func (n *Node) keyIn(set *policy.Set, t policy.Target) (policyKey, error) {
 		if !isFingerprint {
 			fingerprint = n.identity.Subject(p.Name, text)
 		}
-		k.spellings = append(k.spellings, denials.Key{Policy: p.Name, Inline: policyset.IsInline(t.Policy), Fingerprint: fingerprint})
+		k.spellings = append(k.spellings, denials.Key{Policy: p.Name, Inline: policy.IsInline(t.Policy), Fingerprint: fingerprint})
 		if !k.address.IsValid() {
 			k.address = addressIn(text, t.Key)
 		}

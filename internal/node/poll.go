@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 )
 
 // pollInterval is how often a node in the client role asks an owner for changes. Its sessions
@@ -15,7 +15,7 @@ const pollInterval = 500 * time.Millisecond
 // pollOwners exchanges overrides and placement with one owner after another, at intervals and
 // whenever overridesChanged delivers. It also keeps the meter measuring, as an owner's heartbeats do.
 // It runs from when begin delivers until the returned function is called.
-func pollOwners(begin <-chan struct{}, view func() *clustertypes.View, meter *load.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
+func pollOwners(begin <-chan struct{}, view func() *clustertypes.View, meter *overload.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
 	stop := make(chan struct{})
 	done := make(chan struct{})
 	go func() {

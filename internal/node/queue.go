@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/timing"
 )
@@ -22,21 +22,21 @@ const (
 
 // startQueue returns the queue in which the node's checks wait before they start. In a cluster, it also
 // starts to measure the load.
-func (n *Node) startQueue() *admission.Queue {
+func (n *Node) startQueue() *overload.Queue {
 	fitInMemory := resources.NodeMemory() / memoryPerWaitingCheck
-	o := admission.Options{
+	o := overload.QueueOptions{
 		Processors: runtime.GOMAXPROCS(0),
 		Deadline:   cmp.Or(n.options.Deadline, timing.Deadline),
 		MaxWaiting: int(min(max(fitInMemory, minWaitingChecks), maxWaitingChecks)),
 	}
 
 	if n.options.Alone {
-		return admission.New(o)
+		return overload.NewQueue(o)
 	}
 
 	poller := sched.NewPoller()
 	o.Poll = poller.Wait
-	queue := admission.New(o)
+	queue := overload.NewQueue(o)
 
 	stop := make(chan struct{})
 	var measuring sync.WaitGroup

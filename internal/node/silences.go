@@ -7,7 +7,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -15,7 +14,7 @@ import (
 func (n *Node) OverrideSilences(ctx context.Context) []policy.Silence {
 	ages := make(map[string]time.Duration) // of each policy's latest override
 	for _, o := range n.index.All() {
-		if !policyset.IsInline(o.Policy()) {
+		if !policy.IsInline(o.Policy()) {
 			continue
 		}
 		age := time.Duration(math.MaxInt64)
@@ -38,7 +37,7 @@ func (n *Node) abandonedOverrides(ctx context.Context) (found []doctor.Finding) 
 	for _, s := range n.OverrideSilences(ctx) {
 		if s.Abandoned {
 			found = append(found, doctor.Finding{
-				Level: doctor.Note, Check: "overrides", Problem: policyset.SilenceProblem(s), Fix: policyset.SilenceFix,
+				Level: doctor.Note, Check: "overrides", Problem: policy.SilenceProblem(s), Fix: policy.SilenceFix,
 			})
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -49,13 +48,13 @@ func newTables(o tableOptions) *tables {
 	memory := o.memory()
 	maxKeys := o.maxKeys(memory)
 	t.MaxKeys = maxKeys
-	t.Owned = nodetable.New(limiter.TableOptions{
+	t.Owned = limiter.NewNodeTable(limiter.TableOptions{
 		MaxKeys: maxKeys, MaxDebt: o.MaxDebt,
 		Partitions: ring.Partitions, Closed: o.Clustered, Track: o.Replicated,
 	})
-	t.Shares = nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt})
+	t.Shares = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt})
 	if o.Replicated {
-		t.Replicas = nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
+		t.Replicas = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
 	}
 	return t
 }

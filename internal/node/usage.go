@@ -7,7 +7,6 @@ import (
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/usage"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -66,7 +65,7 @@ func (n *Node) Erase(ctx context.Context, t *policy.Target) (found bool, err err
 	if err != nil {
 		return false, err
 	}
-	if !policyset.IsInline(t.Policy) { // an inline limit is never durable
+	if !policy.IsInline(t.Policy) { // an inline limit is never durable
 		found, err = n.usage.Erase(ctx, t)
 	}
 	wasDenied := n.eraseDenials(ctx, &key)

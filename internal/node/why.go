@@ -8,10 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/pasted"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/denials"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,7 +24,7 @@ func (n *Node) Why(ctx context.Context, t policy.Target) (policy.KeyReport, erro
 		return policy.KeyReport{}, err
 	}
 	meant := t
-	meant.Key = pasted.Key(t.Key)
+	meant.Key = plaintext.PastedKey(t.Key)
 	report, err := n.reportOn(ctx, meant)
 	if err != nil || meant.Key == t.Key || hasOwnFindings(&report) {
 		return report, err
@@ -91,7 +90,7 @@ func (n *Node) keysToReport(ctx context.Context, t policy.Target) ([]policyKey, 
 	}
 	if t.Policy != "" {
 		k, err := n.keyInNamedPolicy(ctx, t)
-		if err != nil || policyset.IsInline(t.Policy) || n.configures(t.Policy) {
+		if err != nil || policy.IsInline(t.Policy) || n.configures(t.Policy) {
 			return []policyKey{k}, nil, err
 		}
 		_, unsearched := n.known.Find(ctx) // they may have another policy of this name
@@ -122,7 +121,7 @@ func (n *Node) statusOf(ctx context.Context, k *policyKey, history *denials.Repo
 	for _, r := range n.index.Applicable(s.Policy, k.fingerprints(), k.address) {
 		s.Overrides = append(s.Overrides, runtimeOverride(r, nil))
 	}
-	if !policyset.IsInline(s.Policy) {
+	if !policy.IsInline(s.Policy) {
 		if o, found := n.engine.ConfiguredOverride(k.target); found {
 			s.Configured = &o
 		}

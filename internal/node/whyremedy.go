@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -128,7 +127,7 @@ func raise(l *obstacle, name string) policy.Remedy {
 
 	// A token bucket grows with its rate, unless it has a burst. The length of a queue never does.
 	// With a count of 0 from a request, the limit does not show a burst that a raise would bring back.
-	properties := algos.Of(limit.Algorithm)
+	properties := limit.Algorithm.Properties()
 	hasOwnSize := limit.Burst > 0 || properties.Queues || (properties.Bucket && limit.Count == 0)
 	isTooSmall := hasOwnSize && limit.Capacity() < needed
 	limit.Burst = 0

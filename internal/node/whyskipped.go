@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -50,5 +49,5 @@ func lackingParts(set *policy.Set, p *policy.Policy, t *policy.Target) []string 
 // firstSource returns the source that an entry of a policy's key prefers, without its functions.
 func firstSource(entry string) string {
 	first, _, _ := strings.Cut(entry, "|")
-	return sourcetext.Bare(first)
+	return policy.BareSource(first)
 }

@@ -5,8 +5,8 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/murmurate/murmurate/internal/base/filesync"
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 )
 
 // clusterGCPercent trades memory for time. A cluster that forms allocates many times what it keeps.
@@ -40,7 +40,7 @@ func avoidDiskWaits(inMemory string) {
 	case os.Getenv("GOTMPDIR") != "":
 		// The caller has chosen a disk, and gets its real behavior.
 	case inMemory == "":
-		filesync.SkipForTests(true)
+		safefile.SkipSyncsForTests(true)
 	default:
 		if err := os.Setenv("GOTMPDIR", inMemory); err != nil {
 			panic(err)

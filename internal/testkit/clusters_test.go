@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/filesync"
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 	"github.com/murmurate/murmurate/limiter"
@@ -33,7 +33,7 @@ func TestClustersSyncUnlessThereIsNoFolderInMemory(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Setenv("GOTMPDIR", c.chosen)
 				testkit.AvoidDiskWaits(c.inMemory)
-				defer filesync.SkipForTests(false)
+				defer safefile.SkipSyncsForTests(false)
 
 				if syncs := countSyncsOfARestart(t); (syncs > 0) != c.wantSyncs {
 					t.Errorf("the cluster made %d syncs", syncs)

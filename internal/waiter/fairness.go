@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -46,7 +45,7 @@ func (w *waiter) paceOf(d *policy.Decision) (slowest pace) {
 		l := &d.Limits[i]
 		cost := w.costIn(d, i)
 		isEmpty := l.Remaining < cost && cost <= l.Capacity
-		if !algos.Of(l.Algorithm).Bucket || !isEmpty || l.Shadow {
+		if !l.Algorithm.Properties().Bucket || !isEmpty || l.Shadow {
 			continue
 		}
 		if p := bucketPace(d.Limits, i, cost); p.turn > slowest.turn {

@@ -3,7 +3,6 @@ package waiter
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -132,7 +131,7 @@ func leastWait(l *policy.LimitResult, units int64) time.Duration {
 	}
 
 	lacking := units - l.Remaining
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case algorithm.Queues:
 		return l.ResetAfter + refillTime(l, units-1) // the last unit starts when all before it have drained
 	case lacking <= 0:

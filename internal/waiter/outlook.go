@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -77,7 +76,7 @@ func (o *outlook) hasLessRoomThan(other []policy.LimitResult, asked time.Time) b
 	for i := range other {
 		ours, theirs := &o.limits[i], &other[i]
 		hasMore := ours.Remaining > theirs.Remaining
-		if algos.Of(ours.Algorithm).Bucket {
+		if ours.Algorithm.Properties().Bucket {
 			hasMore = o.asked.Add(ours.ResetAfter).Before(asked.Add(theirs.ResetAfter))
 		}
 		if hasMore || (theirs.Cooling && !ours.Cooling) {
@@ -131,7 +130,7 @@ func (o *outlook) roomAt(i int, d *demand, checking []*ticket) (at time.Time, kn
 		return time.Time{}, false
 	case l.Soft:
 		return o.asked, true
-	case !algos.Of(l.Algorithm).Bucket:
+	case !l.Algorithm.Properties().Bucket:
 		left := l.Remaining
 		for _, t := range checking {
 			left -= min(t.demand.cost(i, n), left)
@@ -159,7 +158,7 @@ func (o *outlook) isReliable(at time.Time, d *demand) bool {
 		return true
 	}
 	// An admitted caller has been charged, so its delay must end before its deadline.
-	queues := slices.ContainsFunc(o.limits, func(l policy.LimitResult) bool { return algos.Of(l.Algorithm).Queues })
+	queues := slices.ContainsFunc(o.limits, func(l policy.LimitResult) bool { return l.Algorithm.Properties().Queues })
 	return reservationFits(at, d.deadline) && (!queues || anyDelayFits(o.limits, d.deadline.Sub(at)))
 }
 

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -63,7 +62,7 @@ func (w *waiter) pauseLeft(ctx context.Context) time.Duration {
 func (w *waiter) turnLength(d *policy.Decision) time.Duration {
 	length := time.Nanosecond
 	for i := range d.Limits {
-		if l := &d.Limits[i]; algos.Of(l.Algorithm).Queues && !l.Shadow && l.Limit > 0 {
+		if l := &d.Limits[i]; l.Algorithm.Properties().Queues && !l.Shadow && l.Limit > 0 {
 			length = max(length, refillTime(l, w.costIn(d, i)))
 		}
 	}

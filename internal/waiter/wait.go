@@ -9,8 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -152,7 +151,7 @@ func (w *waiter) callContext(ctx context.Context) (call context.Context, done fu
 
 // detached returns ctx without its end, for the call of a caller that has only so much time left.
 func detached(ctx context.Context, left time.Duration) context.Context {
-	return context.WithValue(context.WithoutCancel(ctx), admission.CallerTimeout{}, max(left, 0))
+	return context.WithValue(context.WithoutCancel(ctx), overload.CallerTimeout{}, max(left, 0))
 }
 
 // queueAndCheck checks whenever the queue lets it, until the request is admitted or retrying cannot help.
@@ -306,7 +305,7 @@ func (w *waiter) check(ctx context.Context) (d policy.Decision, atHead bool, err
 func anyDelayFits(limits []policy.LimitResult, within time.Duration) (fits bool) {
 	for i := range limits {
 		l := &limits[i]
-		if !algos.Of(l.Algorithm).Queues {
+		if !l.Algorithm.Properties().Queues {
 			continue
 		}
 		if !l.Source.Whole() || refillTime(l, l.Capacity-1) > within {

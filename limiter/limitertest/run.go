@@ -5,8 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -30,7 +28,7 @@ func (c *Case) Run(tolerance time.Duration) ([]Mismatch, error) {
 	}
 
 	const where = "in a node's table: "
-	mismatches, err = c.replay(nodetable.New(limiter.TableOptions{}), tolerance)
+	mismatches, err = c.replay(limiter.NewNodeTable(limiter.TableOptions{}), tolerance)
 	for i := range mismatches {
 		mismatches[i].Detail = where + mismatches[i].Detail
 	}
@@ -45,7 +43,7 @@ func (c *Case) replay(table *limiter.Table, tolerance time.Duration) ([]Mismatch
 	var mismatches []Mismatch
 	call := limiter.Call{
 		Subject: limiter.Subject{Hi: 1, Lo: 2},
-		Charges: []limiter.Charge{{Limit: &c.Limit, Tag: c.Limit.Tag(), Group: fairmemory.Group(c.Name)}},
+		Charges: []limiter.Charge{{Limit: &c.Limit, Tag: c.Limit.Tag(), Group: limiter.Group(c.Name)}},
 	}
 	results := make([]limiter.Result, 1)
 	for i := range c.Steps {

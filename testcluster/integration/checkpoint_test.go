@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -99,7 +99,7 @@ func TestBansAndLimitsSurviveACrashOfAllNodes(t *testing.T) {
 				_, err := n.Pause(t.Context(), policy.Request{Policy: "provider", Key: "k"}, time.Hour)
 				testkit.Must(t, err)
 				plain := counterKey(n, 1)
-				runOp(t, n, plain, counter.Op{Kind: counter.Add, Value: 7, Expiry: counter.Expiry{When: counter.After, Millis: 3_600_000}})
+				runOp(t, n, plain, keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 7, Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: 3_600_000}})
 				time.Sleep(untilCheckpoint)
 
 				// The second crash comes before any node has written a checkpoint, and the third after.
@@ -222,7 +222,7 @@ func TestShareIsChargedOnceAfterARestartInASplit(t *testing.T) {
 			t.Parallel()
 			testcluster.RunWith(t, 3, withBansAndDailyLimits(), func(t *testing.T, c *testcluster.Cluster) {
 				plain := counterKey(c.Node("n1"), 1)
-				add := counter.Op{Kind: counter.Add, Value: 7, Expiry: counter.Expiry{When: counter.After, Millis: 3_600_000}}
+				add := keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 7, Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: 3_600_000}}
 				c.Cut([]string{"n3"}, []string{"n1", "n2"})
 				time.Sleep(2 * time.Second)
 				var calls sync.WaitGroup

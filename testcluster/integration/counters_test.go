@@ -10,17 +10,17 @@ import (
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/testcluster/internal/recovery"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 var (
-	opIncr = counter.Op{Kind: counter.Add, Value: 1}
-	opGet  = counter.Op{Kind: counter.Get}
-	opHour = counter.Op{Kind: counter.Expire, Expiry: counter.Expiry{When: counter.After, Millis: 3_600_000}}
+	opIncr = keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1}
+	opGet  = keyspace.CounterOp{Kind: keyspace.OpGet}
+	opHour = keyspace.CounterOp{Kind: keyspace.OpExpire, Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: 3_600_000}}
 )
 
 // counterOf returns the key of a plain counter that the given node owns.
@@ -36,9 +36,9 @@ func counterKey(n *testcluster.Node, i int) limiter.Subject {
 	return (*node.Node)(n.Node).Engine().Key(decide.NamespaceOf("test"), fmt.Sprint(i))
 }
 
-func runOp(t *testing.T, n *testcluster.Node, key limiter.Subject, op counter.Op) decide.Command {
+func runOp(t *testing.T, n *testcluster.Node, key limiter.Subject, op keyspace.CounterOp) decide.Command {
 	t.Helper()
-	commands := []decide.Command{{Key: key, Op: op}}
+	commands := []decide.Command{{Key: key, CounterOp: op}}
 	(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, new(decide.Pass), commands)
 	if commands[0].Err != nil {
 		t.Errorf("%+v at %s: %v", op, n.Name(), commands[0].Err)
@@ -73,7 +73,7 @@ func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
 		for _, keys := range []int{1, 7, 300} {
 			commands := make([]decide.Command, 1000)
 			for i := range commands {
-				commands[i] = decide.Command{Key: counterKey(n, 1000*keys+i%keys), Op: opIncr}
+				commands[i] = decide.Command{Key: counterKey(n, 1000*keys+i%keys), CounterOp: opIncr}
 			}
 			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, new(decide.Pass), commands)
 			for i, got := range commands {
@@ -190,7 +190,7 @@ func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		wantCount(t, c, key, 1)
 
-		runOp(t, n, key, counter.Op{Kind: counter.Delete})
+		runOp(t, n, key, keyspace.CounterOp{Kind: keyspace.OpDelete})
 		c.Cut([]string{"n1"}, []string{"n3"})
 		time.Sleep(time.Second)
 		wantValue(t, "source of the increment", runOp(t, n, key, opIncr).Source, limiter.SourceShare)
@@ -212,9 +212,9 @@ func TestCountersWithAlwaysLateOwners(t *testing.T) {
 		key := counterOf(c.Node("n1"), "n3")
 		c.Delay(12*time.Millisecond, 0)
 		time.Sleep(time.Second)
-		op := counter.Op{Kind: counter.Add, Value: 1, Flags: counter.IfNoExpiry, Expiry: opHour.Expiry}
+		op := keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1, Flags: keyspace.IfNoExpiry, Expiry: opHour.Expiry}
 		for i := range int64(20) {
-			commands := []decide.Command{{Key: key, Op: op}}
+			commands := []decide.Command{{Key: key, CounterOp: op}}
 			began := time.Now()
 			(*node.Node)(c.Nodes()[i%2].Node).Engine().Count(t.Context(), limiter.OriginRedis, &decide.Pass{Deadline: began.Add(16 * time.Millisecond)}, commands)
 			if got := commands[0]; got.Err != nil || got.Result.Value < i || got.Result.Value > i+1 || time.Since(began) > 16*time.Millisecond {
@@ -232,7 +232,7 @@ func TestCountersAreSavedAtAnOrderlyStop(t *testing.T) {
 		c := startSettled(t, 1, testcluster.Options{Disks: true})
 		key := counterKey(c.Node("n1"), 0)
 		classic(t, c.Node("n1"), key)
-		runOp(t, c.Node("n1"), key, counter.Op{Kind: counter.Add, Value: -8})
+		runOp(t, c.Node("n1"), key, keyspace.CounterOp{Kind: keyspace.OpAdd, Value: -8})
 		c.Stop("n1")
 		time.Sleep(10 * time.Minute)
 		n := c.Restart("n1")
@@ -276,8 +276,8 @@ func TestAnExpiryOvertakesItsIncrement(t *testing.T) {
 		key := counterOf(n, "n3")
 		c.Delay(time.Millisecond, time.Millisecond)
 		for pause := time.Duration(0); pause < 8*time.Millisecond; pause += 250 * time.Microsecond {
-			runOp(t, n, key, counter.Op{Kind: counter.Delete})
-			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, &decide.Pass{Deadline: time.Now()}, []decide.Command{{Key: key, Op: opIncr}})
+			runOp(t, n, key, keyspace.CounterOp{Kind: keyspace.OpDelete})
+			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, &decide.Pass{Deadline: time.Now()}, []decide.Command{{Key: key, CounterOp: opIncr}})
 			time.Sleep(pause)
 			runOp(t, n, key, opHour)
 			time.Sleep(500 * time.Millisecond)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 	"github.com/murmurate/murmurate/testcluster/internal/recovery"
@@ -68,7 +68,7 @@ func TestDeniedKeysStayDeniedInAShare(t *testing.T) {
 		}
 		spendThrough(t, n, of("login", "reset"))
 		testkit.Value(n.Reset(t.Context(), "login", "reset"))
-		bounded := counter.Op{Kind: counter.Add, Value: 1, Flags: counter.Bounded, Max: 1, Expiry: opHour.Expiry}
+		bounded := keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1, Flags: keyspace.Bounded, Max: 1, Expiry: opHour.Expiry}
 		runOp(t, n, counterKey(n, 0), bounded)
 		runOp(t, n, counterKey(n, 0), bounded)
 

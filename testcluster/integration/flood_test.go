@@ -13,11 +13,11 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -232,7 +232,7 @@ func TestKeyFloodOfListeners(t *testing.T) {
 		increment := func(o limiter.Origin, group uint32, keys int, want int64) (matching int) {
 			commands := make([]decide.Command, keys)
 			for i := range commands {
-				commands[i] = decide.Command{Key: engine.Key(decide.NamespaceOf(o.String()), fmt.Sprint(group, i)), Group: group, Op: counter.Op{Kind: counter.Add, Value: 1}}
+				commands[i] = decide.Command{Key: engine.Key(decide.NamespaceOf(o.String()), fmt.Sprint(group, i)), Group: group, CounterOp: keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1}}
 			}
 			engine.Count(t.Context(), o, new(decide.Pass), commands)
 			for _, command := range commands {

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -297,27 +297,27 @@ func TestALateRedisCommandIsNotCountedLocallyInASpike(t *testing.T) {
 	testkit.FullOnly(t)
 	runSpike(t, func(t *testing.T, c *planCluster) {
 		engine := (*node.Node)(c.Node("n1").Node).Engine()
-		onEachKey := func(timeout time.Duration, op counter.Op) []decide.Command {
+		onEachKey := func(timeout time.Duration, op keyspace.CounterOp) []decide.Command {
 			commands := make([]decide.Command, 30)
 			for i := range commands {
-				commands[i] = decide.Command{Key: engine.Key(decide.NamespaceOf("redis"), fmt.Sprint(i)), Op: op}
+				commands[i] = decide.Command{Key: engine.Key(decide.NamespaceOf("redis"), fmt.Sprint(i)), CounterOp: op}
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			engine.Count(ctx, limiter.OriginRedis, new(decide.Pass), commands)
 			return commands
 		}
-		onEachKey(time.Second, counter.Op{Kind: counter.Add, Value: 100})
+		onEachKey(time.Second, keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 100})
 
 		const tooShort = spikeRoundTrip * 3 / 4
 		spike := c.startSpike(t.Context(), c.requestAt("api", "n2"), 3000)
-		increments := onEachKey(tooShort, counter.Op{Kind: counter.Add, Value: 1})
-		expiries := onEachKey(tooShort, counter.Op{Kind: counter.Expire, Expiry: counter.Expiry{When: counter.After, Millis: 60_000}})
+		increments := onEachKey(tooShort, keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1})
+		expiries := onEachKey(tooShort, keyspace.CounterOp{Kind: keyspace.OpExpire, Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: 60_000}})
 		spike()
 		time.Sleep(time.Second)
 
 		late := 0
-		for i, final := range onEachKey(time.Second, counter.Op{Kind: counter.Get}) {
+		for i, final := range onEachKey(time.Second, keyspace.CounterOp{Kind: keyspace.OpGet}) {
 			testkit.Must(t, expiries[i].Err)
 			if errors.Is(increments[i].Err, decide.ErrLate) {
 				late++

@@ -13,9 +13,9 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -29,8 +29,8 @@ func addCounters(t *testing.T, n *murmurate.Node, o limiter.Origin, count int) {
 	for i := range count {
 		key := fmt.Sprint(o, i)
 		if o != limiter.OriginInline {
-			set := counter.Op{Kind: counter.Set, Value: 1, Expiry: counter.Expiry{When: counter.After, Millis: yearlyInline.Period.Milliseconds()}}
-			engine.Count(t.Context(), o, new(decide.Pass), []decide.Command{{Key: engine.Key(decide.NamespaceOf("test"), key), Op: set}})
+			set := keyspace.CounterOp{Kind: keyspace.OpSet, Value: 1, Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: yearlyInline.Period.Milliseconds()}}
+			engine.Count(t.Context(), o, new(decide.Pass), []decide.Command{{Key: engine.Key(decide.NamespaceOf("test"), key), CounterOp: set}})
 			continue
 		}
 		// Every other counter is made by a settlement.

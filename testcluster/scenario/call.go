@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -54,7 +53,7 @@ func (c *call) cost() int64 { return max(c.request.Cost, 1) }
 
 // skewFor returns the clock error that can affect how l counts the call.
 func (c *call) skewFor(l *limiter.Limit) time.Duration {
-	if algorithm := algos.Of(l.Algorithm); algorithm.Windowed || algorithm.Fades {
+	if algorithm := l.Algorithm.Properties(); algorithm.Windowed || algorithm.Fades {
 		return c.skew
 	}
 	return 0

@@ -16,7 +16,7 @@ import murmurate.fastapi
 import murmurate.flask
 from murmurate import ASGIMiddleware, MurmurateError, WSGIMiddleware
 
-RATES = json.loads((Path(__file__).parents[3] / "internal/web/routelimit/testdata/rates.json").read_text())
+RATES = json.loads((Path(__file__).parents[3] / "policy/routelimit/testdata/rates.json").read_text())
 LIMITS = [murmurate.fastapi.limit, murmurate.flask.limit, murmurate.django.limit]
 
 

@@ -3,7 +3,7 @@ from pathlib import Path
 
 from murmurate._rate import parse_rates
 
-CASES = Path(__file__).parents[3] / "internal/web/routelimit/testdata/rates.json"
+CASES = Path(__file__).parents[3] / "policy/routelimit/testdata/rates.json"
 
 
 def test_rates_have_the_values_that_a_node_gives_them() -> None:

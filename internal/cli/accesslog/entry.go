@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // maxDuration is the longest plausible request. A larger value is something else, such as a time.
@@ -192,7 +192,7 @@ func (e *entry) finishAddr() error {
 	if err != nil {
 		return fmt.Errorf("the client %s is not an IP address; remove any prefix that grep added, or use --field ip=none to read the log without addresses", quote(text))
 	}
-	e.record.Addr = nat64.Unmap(addr.WithZone(""))
+	e.record.Addr = ipnet.Unmap(addr.WithZone(""))
 	return nil
 }
 

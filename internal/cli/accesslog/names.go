@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 const (

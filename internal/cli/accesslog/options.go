@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // Options say how to read a log. The zero value detects everything.

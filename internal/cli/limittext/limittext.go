@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -29,7 +28,7 @@ func Describe(l *limiter.Limit, whole func(int64) string, requests bool) string 
 	if start := start(l, spec.StartsAt); start != "" {
 		parts = append(parts, "starts"+start)
 	}
-	if l.Zone != nil && l.Zone != time.UTC && !billinganchor.Is(l.Anchor) {
+	if l.Zone != nil && l.Zone != time.UTC && !limiter.IsCycle(l.Anchor) {
 		parts = append(parts, l.Zone.String())
 	}
 	if l.Soft {
@@ -46,7 +45,7 @@ func Describe(l *limiter.Limit, whole func(int64) string, requests bool) string 
 
 // start returns a phrase such as " on day 15 at 09:00", or "" for the default start.
 func start(l *limiter.Limit, timeOfDay string) (text string) {
-	if begins, ok := billinganchor.Of(l.Anchor); ok {
+	if begins, ok := limiter.CycleOf(l.Anchor); ok {
 		return cycleDay(l.Calendar, begins) + " at " + begins.Clock() + " UTC"
 	}
 	switch {
@@ -63,7 +62,7 @@ func start(l *limiter.Limit, timeOfDay string) (text string) {
 }
 
 // cycleDay returns a phrase such as " on March 15" for a billing cycle, or "" for a daily one.
-func cycleDay(c limiter.Calendar, begins billinganchor.Start) string {
+func cycleDay(c limiter.Calendar, begins limiter.CycleStart) string {
 	switch c {
 	case limiter.Day:
 		return ""

@@ -10,10 +10,10 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -59,7 +59,7 @@ func (r *Request) Headers() []string {
 // Set makes r describe record, which must not change while r is read.
 func (r *Request) Set(record *accesslog.Record) {
 	r.record = record
-	r.addr = nat64.Unmap(record.Addr.WithZone(""))
+	r.addr = ipnet.Unmap(record.Addr.WithZone(""))
 	r.ipKey = ""
 	var absolute bool
 	if !strings.HasPrefix(record.Target, "/") {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/logsort"
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -94,7 +93,7 @@ func (all *sources) addIf(used bool, kind policy.KeyKind, name string) {
 // addWritten adds sources as a key has them, such as "lower(header:X-User) | ip/24".
 func (all *sources) addWritten(alternatives string) {
 	for written := range strings.SplitSeq(alternatives, "|") {
-		word, name, _ := strings.Cut(sourcetext.Bare(written), ":")
+		word, name, _ := strings.Cut(policy.BareSource(written), ":")
 		word, _, _ = strings.Cut(word, "/")
 		kind := policy.KeyKind(word)
 		if kind == policy.KeyPath {

@@ -16,7 +16,6 @@ import (
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/logrequest"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -116,7 +115,7 @@ func replay(t *testing.T, rs records, cfg *config.Config, policies []policy.Poli
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := nodetable.New(limiter.TableOptions{MaxKeys: 1 << 16})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1 << 16})
 	var results [1]limiter.Result
 	allowed := func(at time.Time, a *policy.Applied, op limiter.Op) bool {
 		call := limiter.Call{Op: op, Subject: new(cluster.Identity).Subject(a.Plan.Namespace(), a.Key), Charges: a.Charges(nil)}

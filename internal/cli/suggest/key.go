@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/internal/cli/logsort"
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -27,7 +26,7 @@ func keyFields(key []string) (keep logsort.Fields, err error) {
 	}
 	for _, part := range key {
 		for source := range strings.SplitSeq(part, "|") {
-			source = sourcetext.Bare(source)
+			source = policy.BareSource(source)
 			switch kind, name, named := strings.Cut(source, ":"); policy.KeyKind(kind) {
 			case policy.KeyHeader:
 				keep.Headers = append(keep.Headers, textproto.CanonicalMIMEHeaderKey(name))
@@ -75,8 +74,8 @@ type keyCoverage struct {
 func newKeyCoverage(key []string) *keyCoverage {
 	c := &keyCoverage{key: key, lacking: make([]int, len(key)), unseen: make([]string, len(key))}
 	for i, part := range key {
-		if first, _, ok := strings.Cut(part, "|"); ok && !strings.HasPrefix(sourcetext.Bare(first), string(policy.KeyIP)) {
-			c.unseen[i] = sourcetext.Bare(first)
+		if first, _, ok := strings.Cut(part, "|"); ok && !strings.HasPrefix(policy.BareSource(first), string(policy.KeyIP)) {
+			c.unseen[i] = policy.BareSource(first)
 		}
 	}
 	return c
@@ -106,7 +105,7 @@ func (c *keyCoverage) add(key string) {
 // hasAddress reports whether the client's address is among the sources of a key's part.
 func hasAddress(part string) bool {
 	return slices.ContainsFunc(strings.Split(part, "|"), func(source string) bool {
-		return strings.HasPrefix(sourcetext.Bare(source), string(policy.KeyIP))
+		return strings.HasPrefix(policy.BareSource(source), string(policy.KeyIP))
 	})
 }
 

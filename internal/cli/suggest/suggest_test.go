@@ -14,7 +14,6 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -287,7 +286,7 @@ func TestAddressSettingsAreUsedAndPrinted(t *testing.T) {
 func TestBucketMatchesLimiter(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
-	table := nodetable.New(limiter.TableOptions{MaxKeys: 1 << 20})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1 << 20})
 	now := start.UnixNano()
 	for i, r := range rates[:len(rates)/2] {
 		l := limit{r, 1 + random.Int64N(5)}

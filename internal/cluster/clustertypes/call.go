@@ -3,7 +3,6 @@ package clustertypes
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -20,7 +19,7 @@ func Denied(r limiter.Result) bool { return !r.Allowed }
 
 // Charged reports whether a call with these results has taken units or slots.
 func Charged(call *limiter.Call, results []limiter.Result) bool {
-	return ops.Of(call.Op).Charges && !results[0].Repeated && !slices.ContainsFunc(results, Denied)
+	return call.Op.Properties().Charges && !results[0].Repeated && !slices.ContainsFunc(results, Denied)
 }
 
 // Durable reports whether the ledger decides call: it uses the counter of a durable limit, or is an adjustment.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/suspend"
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -26,7 +26,7 @@ const (
 type Clock struct {
 	start time.Time
 	wall  func() int64         // Unix ns, may step
-	slept func() time.Duration // see suspend.Total
+	slept func() time.Duration // see uptime.Suspended
 	slew  atomic.Pointer[slew]
 	// reference is the offset from Mono towards which Wall slews, less slew.slept. If nil, Wall
 	// slews towards wall.
@@ -45,7 +45,7 @@ func NewClock() *Clock { return NewClockBy(time.Now) }
 
 // NewClockBy returns a Clock that starts at the system's time and slews towards wall.
 func NewClockBy(wall func() time.Time) *Clock {
-	return newClock(func() int64 { return wall().UnixNano() }, suspend.Total)
+	return newClock(func() int64 { return wall().UnixNano() }, uptime.Suspended)
 }
 
 // NewClockFrom returns a Clock that starts at wall's time and follows it.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // ErrUnreachable matches every failure to get a decision from a key's owner. The caller applies
@@ -90,14 +90,14 @@ func (e *LateError) Unwrap() error { return e.Err }
 
 // OwnerAfter returns what the error of a call says about its owner. The current view cannot tell that,
 // because the owner may have come back since.
-func OwnerAfter(err error) load.Owner {
+func OwnerAfter(err error) overload.Owner {
 	if errors.Is(err, ErrNotKept) {
-		return load.Declined
+		return overload.Declined
 	}
 	if _, late := errors.AsType[*LateError](err); late {
-		return load.Live
+		return overload.Live
 	}
-	return load.Gone
+	return overload.Gone
 }
 
 // ErrNotKept means that a charge could not be stored, or not in time, where it must be to
@@ -109,7 +109,7 @@ var ErrNotKept = errors.New("the counter cannot be updated safely")
 var ErrInDoubt = fmt.Errorf("%w, and %w", ErrNotKept, ErrMaybeApplied)
 
 // ErrMaybeApplied is part of the error of a call that may have changed a durable count.
-var ErrMaybeApplied = durable.ErrMaybeApplied
+var ErrMaybeApplied = limiter.ErrMaybeApplied
 
 // ErrRejected matches a peer's answer that it does not accept a call. Nothing was charged.
 var ErrRejected = errors.New("rejected")

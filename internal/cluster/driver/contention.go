@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -29,11 +27,11 @@ const (
 // requests may yet be denied by another owner, and return the units. If so, reconsider returns a
 // function that decides the call again until they have ended. Otherwise it returns nil.
 func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) clustertypes.Kept {
-	if call.Tentative || !ops.Of(call.Op).Asks || !o.table.MayYetFit(o.clock.Now(), call, results) {
+	if call.Tentative || !call.Op.Properties().Asks || !o.table.MayYetFit(o.clock.Now(), call, results) {
 		return nil
 	}
 
-	again := latereply.Clone(call)
+	again := limiter.CloneCall(call)
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		giveUp := deadline.Add(-within / 2) // the request may have other owners to ask

@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -32,7 +32,7 @@ type Options struct {
 	// Logger receives changes of the cluster and errors. Nil discards them.
 	Logger *slog.Logger
 	// Meter says how busy the node is, and is told how busy the other owners are. It may be nil.
-	Meter *load.Meter
+	Meter *overload.Meter
 	// Enter, if not nil, is called when the node founds, joins or follows a cluster, before the driver
 	// saves that or tells a peer. continues is set if that cluster has been expecting this node's counts.
 	// Enter may be called again for the same cluster, and must not call the Driver.
@@ -100,7 +100,7 @@ type Driver struct {
 
 	// maxTransfers, load and keepsDurable are what the machine was last told.
 	maxTransfers int
-	load         load.Load
+	load         overload.Load
 	keepsDurable bool
 	// hasDurableLimits is the argument of the latest SetDurableLimits.
 	hasDurableLimits bool
@@ -127,7 +127,7 @@ func New(o Options) *Driver {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Meter == nil {
-		o.Meter = new(load.Meter)
+		o.Meter = new(overload.Meter)
 	}
 	if o.Enter == nil {
 		o.Enter = func(uint64, bool) {}

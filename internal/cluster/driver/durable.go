@@ -9,7 +9,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -52,7 +51,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (cluster
 		return func(within time.Duration) error { return conclude(stored(within)) }, nil
 	}
 
-	own := latereply.Clone(call) // the caller may reuse call once Do returns
+	own := limiter.CloneCall(call) // the caller may reuse call once Do returns
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		if err := stored(within); err != nil {

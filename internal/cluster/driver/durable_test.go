@@ -12,7 +12,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -45,7 +44,7 @@ func routerOf(t *testing.T, disk ledger.Store) *route.Router {
 	t.Helper()
 	clock := clustertypes.NewClock()
 	view := clustertest.View(t, nil, "a")
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table}, disk, clock)
 	t.Cleanup(books.Close)
 	d := New(Options{Table: table, Clock: clock, Ledger: books})

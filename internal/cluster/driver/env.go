@@ -9,7 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 )
 
@@ -43,10 +43,10 @@ type parent interface {
 	authorityLocked() *routing
 }
 
-// meter is what the driver needs of a [load.Meter].
+// meter is what the driver needs of a [overload.Meter].
 type meter interface {
-	Load() load.Load
-	Refresh() load.Load
+	Load() overload.Load
+	Refresh() overload.Load
 	Expect(time.Duration)
 	NotePeerDelay(time.Duration)
 }

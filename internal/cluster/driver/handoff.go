@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
@@ -122,7 +122,7 @@ func (ho *handoffSender) nextRestEndLocked() ownership.Time {
 func (m *streamMessage) pending() bool { return m != nil && m.state != acknowledged }
 
 // enqueueBatchLocked queues the next batch, unless the peer has yet to acknowledge the previous one.
-func (ho *handoffSender) enqueueBatchLocked(s *stream, roundTrip time.Duration, busy load.Load) {
+func (ho *handoffSender) enqueueBatchLocked(s *stream, roundTrip time.Duration, busy overload.Load) {
 	if s.paused || s.handoff.lastBatch.pending() || s.handoff.resting() {
 		return
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -28,8 +27,8 @@ func newLoneParent(t *testing.T, store ledger.Store) *loneParent {
 	t.Helper()
 	system := clustertypes.NewSystem(clustertypes.NewClock())
 	o := Options{
-		Table:      nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 1, Closed: true, Track: true}),
-		Replicas:   nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 1, Closed: true}),
+		Table:      limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 100, Partitions: 1, Closed: true, Track: true}),
+		Replicas:   limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 100, Partitions: 1, Closed: true}),
 		Logger:     slog.New(slog.DiscardHandler),
 		Simulation: &Simulation{System: system, Scale: fullScale},
 	}

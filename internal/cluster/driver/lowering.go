@@ -7,9 +7,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	plain "github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	plain "github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -40,8 +39,8 @@ func mayLower(call *limiter.Call) bool {
 
 // onlyAdds reports whether call reads or raises a plain counter, and does nothing else to its value.
 func onlyAdds(call *limiter.Call) bool {
-	return call.Op == limiter.Update && !slices.ContainsFunc(call.Counter, func(op plain.Op) bool {
-		return op.Kind == plain.Set || op.Kind == plain.Delete || op.Kind == plain.Merge || op.Value < 0
+	return call.Op == limiter.Update && !slices.ContainsFunc(call.Counter, func(op plain.CounterOp) bool {
+		return op.Kind == plain.OpSet || op.Kind == plain.OpDelete || op.Kind == plain.OpMerge || op.Value < 0
 	})
 }
 
@@ -51,7 +50,7 @@ func (d *Driver) noteLoweredKey(call *limiter.Call) {
 		return
 	}
 	lowered := &d.holdings.lineages[d.scale.partitionOf(call.Subject)].lowered
-	if call.Op == limiter.Execute && call.Program.Action == keyspace.Flush {
+	if call.Op == limiter.Execute && call.Program.Action == plain.Flush {
 		lowered.addAll()
 	} else {
 		lowered.add(call.Subject.Lo)

@@ -17,7 +17,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -85,8 +84,8 @@ func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
 	disk := &memoryDisk{state: map[string][]byte{mainPart: unpaged(&stored)}}
 	clock := clustertypes.NewClock()
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
-	replicas := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
+	replicas := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table, Replicas: replicas}, disk, clock)
 	d := New(Options{Table: table, Replicas: replicas, Clock: clock, Ledger: books})
 	m.t.Cleanup(func() {
@@ -94,7 +93,7 @@ func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 		d.Close()
 		books.Close()
 	})
-	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, d.view.Load)
+	share := fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{}), clock, d.view.Load)
 	owner := NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Share: share})
 	m.nodes[name] = &meshNode{Driver: d, owner: owner, disk: disk}
 	return m.nodes[name]

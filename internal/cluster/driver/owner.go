@@ -10,10 +10,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -80,7 +78,7 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 		return
 	}
 
-	d.turbulence.setWait(latereply.Patience(deadline))
+	d.turbulence.setWait(limiter.PeerPatience(deadline))
 	if deadline > 0 {
 		d.update(func() {
 			d.timing.Deadline = deadline
@@ -345,7 +343,7 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 // needsConfirmation reports whether the replicas should have call before it is answered. That
 // applies to conserved limits, and to concurrency slots, which can be held for a long time.
 func needsConfirmation(call *limiter.Call) bool {
-	return call.Conserve || ops.Of(call.Op).Occupies
+	return call.Conserve || call.Op.Properties().Occupies
 }
 
 // charged reports whether a decided call has taken units or slots. Unlike [clustertypes.Charged], it
@@ -354,7 +352,7 @@ func charged(call *limiter.Call, results []limiter.Result) bool {
 	if call.Op == limiter.Confirm && !call.Recheck {
 		return true
 	}
-	return ops.Of(call.Op).Charges && !slices.ContainsFunc(results, clustertypes.Denied)
+	return call.Op.Properties().Charges && !slices.ContainsFunc(results, clustertypes.Denied)
 }
 
 // spendEscrow decides a conserved call from this node's escrow, less the count in its copy.

@@ -9,7 +9,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -21,8 +20,8 @@ func TestNoCallOvertakesADebt(t *testing.T) {
 	t.Parallel()
 	clock := clustertypes.NewClock()
 	alone := clustertest.View(t, nil, "a")
-	share := fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, func() *clustertypes.View { return alone })
-	owner := NewOwner(OwnerOptions{Table: nodetable.New(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
+	share := fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{}), clock, func() *clustertypes.View { return alone })
+	owner := NewOwner(OwnerOptions{Table: limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
 	once := &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}
 	var admitted atomic.Int64
 	for key := range uint64(20_000) {

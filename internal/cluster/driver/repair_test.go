@@ -6,7 +6,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -28,7 +28,7 @@ func newLoneReplicator(t *testing.T, role ownership.Role) *replicator {
 // takeItems removes the items that are queued for a process, with those of the next batch.
 func (rp *replicator) takeItems(to ownership.Process) (items []item) {
 	s := rp.streams.toLocked(to)
-	rp.handoffs.enqueueBatchLocked(s, 0, load.Load{})
+	rp.handoffs.enqueueBatchLocked(s, 0, overload.Load{})
 	for _, m := range s.queue {
 		for it := range decodeItems(m.items) {
 			items = append(items, it)

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/tableflush"
 	"github.com/murmurate/murmurate/internal/timing/tick"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // replicator sends the changes of the counters that this node owns to their replicas, and applies the
@@ -42,7 +42,7 @@ func (rp *replicator) flushLocked(scope ownership.Scope) {
 	r := rp.parent.authorityLocked() // publishing can drop the provisional tables, so it comes first
 	t := rp.holdings.scopes[scope]
 	if t != nil && t.tracking {
-		rp.sendChangesLocked(r, scope, tableflush.Flush{})
+		rp.sendChangesLocked(r, scope, limiter.FlushOptions{})
 	}
 }
 
@@ -53,7 +53,7 @@ func (rp *replicator) closePartitionLocked(scope ownership.Scope, p int) {
 	if !t.owned.Has(p) {
 		return
 	}
-	rp.sendChangesLocked(rp.published.Load(), scope, tableflush.Flush{Closes: true, Partition: p})
+	rp.sendChangesLocked(rp.published.Load(), scope, limiter.FlushOptions{Closes: true, Partition: p})
 }
 
 // changeBatch collects the changes for one replica.
@@ -65,7 +65,7 @@ type changeBatch struct {
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
 // sendChangesLocked runs a flush of a scope's table, and queues the changes for the replicas.
-func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush tableflush.Flush) {
+func (rp *replicator) sendChangesLocked(r *routing, scope ownership.Scope, flush limiter.FlushOptions) {
 	t := rp.holdings.scopes[scope]
 	batches := make(map[ownership.ID]*changeBatch)
 	var receivers []ownership.ID // in a fixed order, unlike the map

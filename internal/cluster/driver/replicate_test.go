@@ -12,7 +12,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/limiter"
@@ -56,7 +55,7 @@ func (n *meshNode) unwind(t *testing.T, subject limiter.Subject, calls uint64) (
 	t.Helper()
 	now := n.o.Clock.Now()
 	p := ring.Partition(subject.Point())
-	table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions, MaxKeys: 10_000})
+	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions, MaxKeys: 10_000})
 	var state []byte
 	n.update(func() { state = n.holdings.scopes[ownership.Primary].copyTable(p).State(now, p) })
 	testkit.Must(t, table.Deposit(now, p, state))

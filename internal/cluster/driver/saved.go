@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -26,7 +25,7 @@ type Saved struct {
 // StateAt returns the state with times that are relative to now. A table cannot do that conversion once
 // it has seen a later time than s.At.
 func (s *Saved) StateAt(now limiter.Instant) ([]byte, error) {
-	scratch := nodetable.New(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true}) // Deposit ignores the bound
+	scratch := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true}) // Deposit ignores the bound
 	if err := scratch.Deposit(s.At, s.Partition, s.State); err != nil {
 		return nil, err
 	}
@@ -231,7 +230,7 @@ func (w whereabouts) read(now limiter.Instant, p int) []byte {
 	case w.copy == nil:
 		return w.stray.Checkpoint(now, p)
 	}
-	both := nodetable.New(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions}) // Deposit ignores the bound
+	both := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions}) // Deposit ignores the bound
 	_ = both.Deposit(now, p, w.copy.Checkpoint(now, p))
 	_ = both.Deposit(now, p, w.stray.Checkpoint(now, p))
 	return both.Checkpoint(now, p)

@@ -3,7 +3,7 @@ package driver
 import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 )
 
 // dispatchLocked queues an ownership message: for this node's machine, on a stream, or on a link. An
@@ -62,7 +62,7 @@ func (d *Driver) sendLoop() {
 
 		// Behind an application's own work a yield takes long, and few calls are waiting to add their items.
 		l := d.meter.Load()
-		busyWithOtherWork := l.Delay > 0 && l.Queue == load.Empty
+		busyWithOtherWork := l.Delay > 0 && l.Queue == overload.Empty
 		if !busyWithOtherWork {
 			d.system.Yield()
 		}

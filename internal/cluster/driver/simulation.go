@@ -5,7 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -24,8 +24,8 @@ type Simulation struct {
 // idleMeter is that of a node that is never busy.
 type idleMeter struct{}
 
-func (idleMeter) Load() load.Load             { return load.Load{} }
-func (idleMeter) Refresh() load.Load          { return load.Load{} }
+func (idleMeter) Load() overload.Load         { return overload.Load{} }
+func (idleMeter) Refresh() overload.Load      { return overload.Load{} }
 func (idleMeter) Expect(time.Duration)        {}
 func (idleMeter) NotePeerDelay(time.Duration) {}
 

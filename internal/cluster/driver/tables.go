@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -78,7 +77,7 @@ func (t *tables) spare(table **limiter.Table) *limiter.Table {
 }
 
 func (t *tables) newClosedTable(maxKeys int) *limiter.Table {
-	return nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: len(t.partitions), Closed: true})
+	return limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: len(t.partitions), Closed: true})
 }
 
 // copyTable returns the table that has the copy of a partition. Without a copy, the

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -13,7 +12,7 @@ import (
 func TestOnlyOneTickWaitsForTheLock(t *testing.T) {
 	t.Parallel()
 	const ticks = 5
-	d := New(Options{Clock: clustertypes.NewClock(), Table: nodetable.New(limiter.TableOptions{MaxKeys: 1})})
+	d := New(Options{Clock: clustertypes.NewClock(), Table: limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1})})
 	d.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()

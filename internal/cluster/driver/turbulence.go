@@ -17,7 +17,7 @@ import (
 type turbulence struct {
 	*env
 
-	// wait is the length of that time. It is also how long calls wait for a silent peer; see latereply.Patience.
+	// wait is the length of that time. It is also how long calls wait for a silent peer; see limiter.PeerPatience.
 	wait atomic.Int64
 	// changed is when the ownership lease, the reachable peers or the configuration last changed.
 	changed atomic.Int64

@@ -5,7 +5,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -29,7 +28,7 @@ func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownershi
 	}
 
 	write, _, _ := d.authorityLocked().Header(scope, p, class)
-	charge := latereply.Clone(call)
+	charge := limiter.CloneCall(call)
 	at := o.clock.Now()
 	return func(within time.Duration) error {
 		err := confirmed(within)

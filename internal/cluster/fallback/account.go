@@ -4,10 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // account is the pending usage of one key.
@@ -17,7 +15,7 @@ type account struct {
 	// entries are those that each need a call of their own, oldest first.
 	entries []entry
 	// counter is set if the key is a plain counter. There are no amounts or entries then.
-	counter *counter.Local
+	counter *keyspace.LocalCounter
 	// conserve is set if the key has spent a share of a conserved limit.
 	conserve bool
 	group    group
@@ -34,9 +32,9 @@ func groupOf(call *limiter.Call) group {
 }
 
 // update returns the call that runs op on a plain counter of g.
-func (g group) update(subject limiter.Subject, op counter.Op) limiter.Call {
-	call := countercall.New(g.origin, subject, []counter.Op{op})
-	countercall.SetGroup(&call, g.id, nil)
+func (g group) update(subject limiter.Subject, op keyspace.CounterOp) limiter.Call {
+	call := limiter.NewUpdate(g.origin, subject, []keyspace.CounterOp{op})
+	limiter.SetCounterGroup(&call, g.id, nil)
 	return call
 }
 
@@ -160,7 +158,7 @@ func (a *account) dropExpired(now int64) {
 	a.entries = slices.DeleteFunc(a.entries, func(e entry) bool {
 		return !slices.ContainsFunc(e.amounts, func(b amount) bool { return b.ends > now })
 	})
-	if a.counter != nil && a.counter.Get(now).TTL == counter.Missing {
+	if a.counter != nil && a.counter.Get(now).TTL == keyspace.MissingCounter {
 		a.counter = nil
 	}
 }
@@ -168,7 +166,7 @@ func (a *account) dropExpired(now int64) {
 // peek returns a call that finds out whether the key's owner decides its limits.
 func (a *account) peek(subject limiter.Subject) *limiter.Call {
 	if a.counter != nil {
-		return countercall.Get(subject, limiter.ForReconcile)
+		return limiter.NewGet(subject, limiter.ForReconcile)
 	}
 	amounts := a.amounts
 	if len(amounts) == 0 {
@@ -262,7 +260,7 @@ func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool
 		}
 
 		life := time.Duration(b.ends - now.Wall)
-		if algos.Of(b.limit.Algorithm).Fades && !u.Conserve && b.units > 0 {
+		if b.limit.Algorithm.Properties().Fades && !u.Conserve && b.units > 0 {
 			// The usage fades during the next window, but a resend would charge it in full.
 			// Only a conserved limit prefers that to losing it.
 			life = min(life, b.limit.WindowEnd(now))

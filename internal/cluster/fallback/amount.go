@@ -5,7 +5,6 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -35,7 +34,7 @@ func (a *amount) sameCounter(b *amount) bool {
 // lifeOf returns how long units that are charged at now stay in l's counter. backlog is
 // how long a bucket needs to drain what was charged before them.
 func lifeOf(l *limiter.Limit, units int64, now limiter.Instant, backlog time.Duration) time.Duration {
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case algorithm.Bucket:
 		drainTime := min(l.RefillTime(units), maxLifetime)
 		return min(drainTime+backlog, maxLifetime)
@@ -54,7 +53,7 @@ func (a *amount) left(now int64) int64 {
 
 	l := a.limit
 	size := max(a.units, -a.units)
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case algorithm.Bucket && l.Count > 0:
 		// What is still in the bucket is what drains in the time left.
 		size = min(size, scaleUp(l.Count, timeLeft, int64(l.Period)))
@@ -88,7 +87,7 @@ func (a *amount) absorb(b *amount) bool {
 		return false
 	}
 
-	switch algorithm := algos.Of(a.limit.Algorithm); {
+	switch algorithm := a.limit.Algorithm.Properties(); {
 	case algorithm.Bucket:
 		a.units = a.left(b.at)
 		a.ends = max(a.ends, b.ends)
@@ -108,7 +107,7 @@ func (a *amount) absorb(b *amount) bool {
 func (a *amount) reduce(n int64) int64 {
 	n = min(n, a.units)
 	a.units -= n
-	if algos.Of(a.limit.Algorithm).Bucket {
+	if a.limit.Algorithm.Properties().Bucket {
 		a.ends -= int64(min(a.limit.RefillTime(n), maxLifetime))
 	}
 	return n

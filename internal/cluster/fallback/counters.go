@@ -1,14 +1,13 @@
 package fallback
 
 import (
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A plain counter has no limit to take a share of. A node that cannot reach its owner counts on
 // from the last value that it knows. While the owner has yet to be told, that copy is a
-// counter.Local in the pending usage. Afterwards it stays in the share's table until it
+// keyspace.LocalCounter in the pending usage. Afterwards it stays in the share's table until it
 // expires, so that an owner which is always late does not restart the count at every pass.
 
 // update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
@@ -18,13 +17,13 @@ func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool
 	}
 	if s.isValue(call.Subject) {
 		for i := range call.Counter {
-			call.Counter[i].Result = counter.Result{NeedsProgram: true}
+			call.Counter[i].Result = keyspace.CounterResult{NeedsProgram: true}
 		}
 		return
 	}
 
 	s.noteUse(limiter.Take)
-	s.editCounter(call, func(local *counter.Local, now int64) {
+	s.editCounter(call, func(local *keyspace.LocalCounter, now int64) {
 		s.denials.raiseCopy(call.Subject, local, now)
 		for i := range call.Counter {
 			op := &call.Counter[i]
@@ -36,7 +35,7 @@ func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool
 // undoUpdate is [Share.Undo] for an Update. Only additions need it: other operations can be
 // applied twice.
 func (s *Share) undoUpdate(call *limiter.Call, asked limiter.Instant) {
-	s.editCounter(call, func(local *counter.Local, now int64) {
+	s.editCounter(call, func(local *keyspace.LocalCounter, now int64) {
 		for _, op := range call.Counter {
 			local.Discount(op, op.Result, asked.Wall, now)
 		}
@@ -45,7 +44,7 @@ func (s *Share) undoUpdate(call *limiter.Call, asked limiter.Instant) {
 
 // editCounter runs edit on this node's copy of call's counter. A changed copy becomes pending
 // usage, if there is room for that.
-func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, now int64)) {
+func (s *Share) editCounter(call *limiter.Call, edit func(local *keyspace.LocalCounter, now int64)) {
 	subject := call.Subject
 	s.pending.edit(subject, func(a *account, now limiter.Instant) {
 		a.group = groupOf(call)
@@ -94,20 +93,20 @@ func (s *Share) learnCounter(call *limiter.Call) {
 }
 
 // loadCopyLocked returns the copy of a counter that the share's table has. It needs s.pending.mu.
-func (s *Share) loadCopyLocked(now limiter.Instant, subject limiter.Subject) counter.Local {
+func (s *Share) loadCopyLocked(now limiter.Instant, subject limiter.Subject) keyspace.LocalCounter {
 	get := s.pending.getOp[:]
-	call := countercall.New(limiter.OriginRedis, subject, get)
+	call := limiter.NewUpdate(limiter.OriginRedis, subject, get)
 	var results [1]limiter.Result
 	_ = s.table.Look(now, &call, results[:]) // the call is valid
-	return counter.NewLocal(get[0].Result, now.Wall)
+	return keyspace.NewLocalCounter(get[0].Result, now.Wall)
 }
 
 // storeCopy keeps a counter's value. One without an expiry is kept only briefly, because the
 // owner's may get one at any moment.
-func (s *Share) storeCopy(now limiter.Instant, g group, subject limiter.Subject, c counter.Result) {
-	op := counter.Op{Kind: counter.Set, Value: c.Value, Expiry: counter.Expiry{When: counter.After, Millis: c.TTL}}
-	if c.TTL == counter.NoExpiry {
-		op.Expiry = counter.Expiry{When: counter.Never}
+func (s *Share) storeCopy(now limiter.Instant, g group, subject limiter.Subject, c keyspace.CounterResult) {
+	op := keyspace.CounterOp{Kind: keyspace.OpSet, Value: c.Value, Expiry: keyspace.Expiry{When: keyspace.ExpireAfter, Millis: c.TTL}}
+	if c.TTL == keyspace.NoExpiry {
+		op.Expiry = keyspace.Expiry{When: keyspace.ExpireNever}
 		op.MaxLife = estimateTTL.Milliseconds()
 	}
 	call := g.update(subject, op)
@@ -124,11 +123,11 @@ func (s *Share) Updated(j *limiter.Job) {
 	for i := range j.Call.Counter {
 		op := &j.Call.Counter[i]
 		foundNothing := !op.Result.Existed && !op.Result.NeedsProgram
-		if op.Kind != counter.Expire || !foundNothing || j.Call.Purpose != limiter.ForCheck {
+		if op.Kind != keyspace.OpExpire || !foundNothing || j.Call.Purpose != limiter.ForCheck {
 			continue
 		}
 		if status := s.Status(); status.InUse || status.Pending > 0 {
-			s.editCounter(j.Call, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
+			s.editCounter(j.Call, func(local *keyspace.LocalCounter, now int64) { local.NoteExpiry(op, now) })
 		}
 	}
 }

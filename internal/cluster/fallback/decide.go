@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -56,7 +55,7 @@ func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction,
 
 // canDeny reports whether a limit denies op when it has too few units left.
 func canDeny(op limiter.Op) bool {
-	return ops.Of(op).Asks || op == limiter.Peek
+	return op.Properties().Asks || op == limiter.Peek
 }
 
 // Decide decides call in table against a fraction of its limits. If left is not nil, the table's

@@ -8,12 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // spent denies a call of cost 3 for an hour, and one of cost 2 for a minute.
@@ -114,7 +111,7 @@ func TestRememberedDenialsMatchTheOwner(t *testing.T) {
 	t.Parallel()
 	algorithms := slices.DeleteFunc(limiter.Algorithms(), func(a limiter.Algorithm) bool { return a == limiter.Concurrency })
 	s := newShareFixture(t, "a", "b", "c").share
-	owner := nodetable.New(limiter.TableOptions{})
+	owner := limiter.NewNodeTable(limiter.TableOptions{})
 	now := int64(time.Hour)
 	repeated := 0
 	for seed := range uint64(200) {
@@ -193,37 +190,37 @@ func TestFloodOfDenialsSparesOtherPolicies(t *testing.T) {
 func TestDeniedCounterStaysDenied(t *testing.T) {
 	t.Parallel()
 	subject := limiter.Subject{Hi: 1, Lo: 2}
-	hour := counter.Expiry{When: counter.After, Millis: time.Hour.Milliseconds()}
-	callOf := func(op counter.Op) *limiter.Call {
-		return new(countercall.New(limiter.OriginRedis, subject, []counter.Op{op}))
+	hour := keyspace.Expiry{When: keyspace.ExpireAfter, Millis: time.Hour.Milliseconds()}
+	callOf := func(op keyspace.CounterOp) *limiter.Call {
+		return new(limiter.NewUpdate(limiter.OriginRedis, subject, []keyspace.CounterOp{op}))
 	}
 	run := func(p keyspace.Program) func(*Share) {
-		return func(s *Share) { hear(s, new(countercall.Execute(subject.Lo, &p)), limiter.Result{}, 0) }
+		return func(s *Share) { hear(s, new(limiter.NewExecute(subject.Lo, &p)), limiter.Result{}, 0) }
 	}
 	events := map[string]func(*Share){
 		"nothing": func(*Share) { time.Sleep(time.Minute) },
 		"expiry":  func(*Share) { time.Sleep(time.Hour) },
-		"delete":  func(s *Share) { hear(s, callOf(counter.Op{Kind: counter.Delete}), limiter.Result{}, 0) },
+		"delete":  func(s *Share) { hear(s, callOf(keyspace.CounterOp{Kind: keyspace.OpDelete}), limiter.Result{}, 0) },
 		"flush":   run(keyspace.Program{Control: keyspace.Control{Action: keyspace.Flush}}),
 		"script":  run(keyspace.Program{Keys: []uint64{subject.Hi}}),
 		"owner": func(s *Share) {
-			hear(s, callOf(counter.Op{Result: counter.Result{TTL: counter.Missing}}), limiter.Result{}, 0)
+			hear(s, callOf(keyspace.CounterOp{Result: keyspace.CounterResult{TTL: keyspace.MissingCounter}}), limiter.Result{}, 0)
 		},
 		"replica": func(s *Share) {
 			time.Sleep(3 * time.Second)
-			s.Learn(callOf(counter.Op{Result: counter.Result{TTL: counter.Missing}}), nil)
+			s.Learn(callOf(keyspace.CounterOp{Result: keyspace.CounterResult{TTL: keyspace.MissingCounter}}), nil)
 		},
 	}
-	for name, op := range map[string]counter.Op{
-		"envoy":    {Kind: counter.Add, Value: 1, DenyFrom: 3, Expiry: hour},
-		"bounded":  {Kind: counter.Add, Value: 1, Flags: counter.Bounded, Max: 2, Expiry: hour},
-		"throttle": {Kind: counter.Throttle, Value: int64(time.Hour), Max: int64(2 * time.Hour)},
+	for name, op := range map[string]keyspace.CounterOp{
+		"envoy":    {Kind: keyspace.OpAdd, Value: 1, DenyFrom: 3, Expiry: hour},
+		"bounded":  {Kind: keyspace.OpAdd, Value: 1, Flags: keyspace.Bounded, Max: 2, Expiry: hour},
+		"throttle": {Kind: keyspace.OpThrottle, Value: int64(time.Hour), Max: int64(2 * time.Hour)},
 	} {
 		for event, happen := range events {
 			synctest.Test(t, func(t *testing.T) {
 				s := newShareFixture(t, "a", "b", "c").share
 				call := callOf(op)
-				var state counter.State
+				var state keyspace.CounterState
 				for range 3 {
 					state, call.Counter[0].Result = op.Apply(state, s.clock.Now().Wall)
 					hear(s, call, limiter.Result{Allowed: true}, 0)

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 const (
@@ -59,7 +59,7 @@ type deniedKey struct {
 	// heardAt is the Instant.Mono at which the latest denial arrived.
 	heardAt int64
 	limits  []deniedLimit
-	counter counter.State
+	counter keyspace.CounterState
 }
 
 // lowering records when a reset or refund of a key has ended, as Instant.Mono.
@@ -97,7 +97,7 @@ func (d *denials) visit(subject limiter.Subject, do func(*deniedKey)) {
 		return
 	}
 	do(k)
-	if len(k.limits) == 0 && k.counter == (counter.State{}) {
+	if len(k.limits) == 0 && k.counter == (keyspace.CounterState{}) {
 		sh.removeLocked(k)
 	}
 }

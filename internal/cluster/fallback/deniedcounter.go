@@ -3,20 +3,19 @@ package fallback
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A plain counter has no limit, but some operations bring one. If the owner's answer exceeds that, the
 // share remembers the counter until it expires, and this node's copy starts from there.
 
 // lowersCounter reports whether op can lower a counter, or end it sooner.
-func lowersCounter(op counter.Op) bool {
+func lowersCounter(op keyspace.CounterOp) bool {
 	switch op.Kind {
-	case counter.Get:
+	case keyspace.OpGet:
 		return false
-	case counter.Add, counter.Throttle, counter.Merge:
+	case keyspace.OpAdd, keyspace.OpThrottle, keyspace.OpMerge:
 		return op.Value < 0
 	default:
 		return true
@@ -37,12 +36,12 @@ func (s *Share) hearCounter(call *limiter.Call, asked, now int64) {
 	clock := s.clock.Now()
 	askedWall := clock.Wall - (clock.Mono - asked)
 	last := &call.Counter[len(call.Counter)-1]
-	state := counter.State{Value: last.Result.Value, End: millis(askedWall) + last.Result.TTL, Expires: true}
-	if last.Kind == counter.Throttle {
+	state := keyspace.CounterState{Value: last.Result.Value, End: millis(askedWall) + last.Result.TTL, Expires: true}
+	if last.Kind == keyspace.OpThrottle {
 		state.Value += askedWall // the result is the debt, and the counter holds the time when it ends
 	}
 	if last.Result.TTL <= 0 {
-		state = counter.State{} // without an expiry, there is no retry time
+		state = keyspace.CounterState{} // without an expiry, there is no retry time
 	}
 
 	if denied && state.Expires {
@@ -60,17 +59,17 @@ func (s *Share) hearCounter(call *limiter.Call, asked, now int64) {
 func (d *denials) refuteCounter(subject limiter.Subject, value, asOf int64) {
 	d.visit(subject, func(k *deniedKey) {
 		if asOf >= k.heardAt && value < k.counter.Value {
-			k.counter = counter.State{}
+			k.counter = keyspace.CounterState{}
 		}
 	})
 }
 
 // raiseCopy raises this node's copy of a counter to the value at which its owner has denied it. now is
 // Instant.Wall.
-func (d *denials) raiseCopy(subject limiter.Subject, local *counter.Local, now int64) {
+func (d *denials) raiseCopy(subject limiter.Subject, local *keyspace.LocalCounter, now int64) {
 	d.visit(subject, func(k *deniedKey) {
 		if ttl := k.counter.End - millis(now); ttl > 0 {
-			local.Refresh(counter.Result{Value: k.counter.Value, TTL: ttl}, now)
+			local.Refresh(keyspace.CounterResult{Value: k.counter.Value, TTL: ttl}, now)
 		}
 	})
 }
@@ -82,7 +81,7 @@ func (s *Share) forgetCountersOf(call *limiter.Call) {
 	}
 	for _, key := range call.Program.Keys {
 		subject := limiter.Subject{Hi: key, Lo: call.Subject.Lo}
-		s.denials.visit(subject, func(k *deniedKey) { k.counter = counter.State{} })
+		s.denials.visit(subject, func(k *deniedKey) { k.counter = keyspace.CounterState{} })
 	}
 }
 

@@ -2,7 +2,6 @@ package fallback
 
 import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -71,7 +70,7 @@ func firstUnits(op limiter.Op, c *limiter.Charge) int64 {
 
 // setCapacity makes l admit that many units at once. A bucket keeps its rate.
 func setCapacity(l *limiter.Limit, units int64) {
-	switch algorithm := algos.Of(l.Algorithm); {
+	switch algorithm := l.Algorithm.Properties(); {
 	case algorithm.Queues:
 		l.Burst = units - 1 // one more is in service
 	case algorithm.Bucket:

@@ -9,7 +9,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -44,7 +43,7 @@ func TestShareUnderFloods(t *testing.T) {
 func (shape shareFlood) play(t *testing.T, a limiter.Algorithm, random *rand.Rand) {
 	const api, login = 1, 2
 	maxKeys := 500 + random.IntN(500)
-	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys})
 	view := clustertest.View(t, nil, "a", "b", "c")
 	share := NewShare(table, clustertypes.NewClock(), func() *clustertypes.View { return view })
 

@@ -8,16 +8,15 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 )
 
 const (
 	// maxPending bounds the pending amounts, entries and plain counters. Usage beyond that
-	// is never charged to the owner, unless its group has little; see [fairmemory.Tally.Admits].
+	// is never charged to the owner, unless its group has little; see [limiter.GroupTally.Admits].
 	maxPending = 1 << 17
 	// maxLimits bounds the limits that amounts share a copy of.
 	maxLimits = 1 << 10
@@ -43,14 +42,14 @@ type pendingUsage struct {
 	// mu guards the fields below. The atomic ones can be read without it.
 	mu       sync.Mutex
 	accounts map[limiter.Subject]account
-	numKeys  atomic.Int64            // len(accounts)
-	size     fairmemory.Tally[group] // the sum of their sizes
+	numKeys  atomic.Int64              // len(accounts)
+	size     limiter.GroupTally[group] // the sum of their sizes
 	// unapplied are calls that [Share.Apply] could not charge. They have no numbers yet.
 	unapplied []*usageCall
 	// limits interns the limits that amounts point to.
 	limits map[limiter.Limit]*limiter.Limit
 	// getOp is the Get that reads the copy of a plain counter. Reusing it saves an allocation.
-	getOp [1]counter.Op
+	getOp [1]keyspace.CounterOp
 	// open counts the accounts and the unanswered calls of each partition.
 	open [ring.Partitions]struct{ all, conserved int32 }
 	// conserved is the sum of open[p].conserved.

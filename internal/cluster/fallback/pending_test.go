@@ -6,12 +6,11 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 func (f *shareFixture) newOwners() *owners {
-	return &owners{clock: f.share.clock, table: nodetable.New(limiter.TableOptions{})}
+	return &owners{clock: f.share.clock, table: limiter.NewNodeTable(limiter.TableOptions{})}
 }
 
 // do has the owners decide a copy of call with another op.

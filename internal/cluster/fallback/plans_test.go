@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -15,7 +14,7 @@ var softQuota = limiter.Limit{Algorithm: limiter.Quota, Count: 2, Period: time.H
 // atOwner applies the share's pending usage to a new table, and decides call there.
 func (f *shareFixture) atOwner(t *testing.T, call *limiter.Call) limiter.Result {
 	t.Helper()
-	owner := nodetable.New(limiter.TableOptions{MaxKeys: 64})
+	owner := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 64})
 	now := f.share.clock.Now()
 	results := make([]limiter.Result, 1)
 	f.share.Apply(now, call.Subject, owner)

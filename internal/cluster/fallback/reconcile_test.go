@@ -11,7 +11,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -54,7 +53,7 @@ func (o *owners) DoEachBy(_ context.Context, _ time.Time, jobs []limiter.Job) {
 // reconcile runs the reconciler for d against new owners, and returns them.
 func (f *shareFixture) reconcile(t *testing.T, d time.Duration, fault func(*limiter.Call) (bool, error)) *owners {
 	t.Helper()
-	o := &owners{clock: f.share.clock, table: nodetable.New(limiter.TableOptions{}), fault: fault}
+	o := &owners{clock: f.share.clock, table: limiter.NewNodeTable(limiter.TableOptions{}), fault: fault}
 	f.reconcileWith(t, o, d)
 	return o
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -92,7 +91,7 @@ func (l *pendingUsage) pauseLocked(a *account, call *limiter.Call, now limiter.I
 // acquiresWithID reports whether call's slots and units must reach the owner in one entry,
 // so that the owner skips both if it knows the ID from a retry.
 func acquiresWithID(call *limiter.Call) bool {
-	return call.ID != limiter.CallID{} && ops.Of(call.Op).Occupies
+	return call.ID != limiter.CallID{} && call.Op.Properties().Occupies
 }
 
 // recordSlots records how an admitted call changes the slots that the owner has yet to hear of.

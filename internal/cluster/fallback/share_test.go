@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -21,7 +20,7 @@ type shareFixture struct {
 func newShareFixture(t *testing.T, ids ...string) *shareFixture {
 	t.Helper()
 	f := &shareFixture{view: clustertest.View(t, nil, ids...)}
-	f.share = NewShare(nodetable.New(limiter.TableOptions{}), clustertypes.NewClock(), func() *clustertypes.View { return f.view })
+	f.share = NewShare(limiter.NewNodeTable(limiter.TableOptions{}), clustertypes.NewClock(), func() *clustertypes.View { return f.view })
 	return f
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -50,7 +49,7 @@ func TestStoredUsageIsChargedOnce(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, store := startOn(t, nil)
 				subjects := f.spend(t, "b", 100, conserve)
-				o := &owners{clock: f.share.clock, table: nodetable.New(limiter.TableOptions{})}
+				o := &owners{clock: f.share.clock, table: limiter.NewNodeTable(limiter.TableOptions{})}
 				o.fault = func(*limiter.Call) (bool, error) { return false, errNoAnswer }
 				f.reconcileWith(t, o, time.Second)
 

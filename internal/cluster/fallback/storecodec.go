@@ -7,8 +7,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A record of pending usage is a takenUsage, which has no numbers if its account has not been taken. IDs and tags
@@ -84,7 +84,7 @@ func (st *usageStore) decode(record []byte) (t *takenUsage, ok bool) {
 	isCounter := r.Uint8() != 0
 	a.group = group{origin: limiter.Origin(r.Uint8()), id: uint32(readNumber(r, math.MaxUint32))}
 	if isCounter {
-		a.counter = new(counter.ReadLocal(r))
+		a.counter = new(keyspace.ReadLocalCounter(r))
 		return t, r.Done()
 	}
 

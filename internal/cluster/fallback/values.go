@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -88,7 +87,7 @@ func (edit editor) Run(p *keyspace.Program, _ time.Duration) bool {
 // editCopy runs edit on the copy of key and on one of its notes, as one step.
 func (s *Share) editCopy(key limiter.Subject, note uint64, edit editor) {
 	program := &keyspace.Program{Keys: []uint64{key.Hi, key.Hi ^ note}, Runner: edit}
-	call := countercall.Execute(key.Lo, program)
+	call := limiter.NewExecute(key.Lo, program)
 	_ = s.stepOnCopies(&call, make([]limiter.Result, 1)) // without room, the key starts empty
 }
 

@@ -4,7 +4,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -133,7 +132,7 @@ func (v *limitResult) resultFor(c *limiter.Charge) (r limiter.Result, ok bool) {
 		return r, true
 	case c.Cooldown > 0 || r.Cooling:
 		return r, false
-	case algos.Of(v.limit.Algorithm).Bucket:
+	case v.limit.Algorithm.Properties().Bucket:
 		more = c.Cost - max(v.charge.Cost, 1) // a cost of 0 waits as long as one of 1
 		r.RetryAfter += min(v.limit.RefillTime(more), math.MaxInt64-r.RetryAfter)
 		return r, true

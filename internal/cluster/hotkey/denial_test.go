@@ -8,7 +8,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -73,7 +72,7 @@ func TestCachedDenialsMatchTheOwner(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := limiter.Limit{Algorithm: rapid.SampledFrom(algorithms).Draw(t, "algorithm"), Count: rapid.Int64Range(0, 9).Draw(t, "count"), Period: 3 * time.Second}
 		c := hotkey.New(hotkey.Options{})
-		owner := nodetable.New(limiter.TableOptions{MaxKeys: 64})
+		owner := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 64})
 		now := start
 		for range 100 {
 			now += rapid.Int64Range(0, 400).Draw(t, "pause") * ms

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -41,7 +40,7 @@ func newWorld(t *testing.T, seed uint64, l limiter.Limit) *world {
 	small := limiter.TableOptions{MaxKeys: 1024, Partitions: 1}
 	w := &world{
 		t: t, random: rand.New(rand.NewPCG(seed, 0)), now: start, due: make(map[int64][]func()),
-		limit: l, owner: nodetable.New(small), ideal: nodetable.New(small),
+		limit: l, owner: limiter.NewNodeTable(small), ideal: limiter.NewNodeTable(small),
 	}
 	w.nodes = []*node{w.boot(), w.boot(), w.boot()}
 	return w
@@ -145,7 +144,7 @@ func (w *world) injectFault() {
 		w.limit.Burst += 5
 	case 5: // the owner crashes, and its standby goes on
 		state := w.owner.Copy(limiter.At(w.now), 0)
-		w.owner = nodetable.New(limiter.TableOptions{MaxKeys: 1024, Partitions: 1})
+		w.owner = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1024, Partitions: 1})
 		if err := w.owner.Deposit(limiter.At(w.now), 0, state); err != nil {
 			w.t.Fatal(err)
 		}

@@ -3,7 +3,6 @@ package ledger
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -12,15 +11,15 @@ import (
 const adjustmentLife = int64(timing.RememberCall)
 
 // adjustmentValue returns the entry of the ID of an adjustment that is applied now.
-func adjustmentValue(a *durable.Adjustment, now int64) Value {
+func adjustmentValue(a *limiter.Adjustment, now int64) Value {
 	return Value{End: now + adjustmentLife, Units: storedDigest(a)}
 }
 
 // isSameAdjustment reports whether the entry of an ID has the costs of a.
-func isSameAdjustment(id Value, a *durable.Adjustment) bool { return id.Units == storedDigest(a) }
+func isSameAdjustment(id Value, a *limiter.Adjustment) bool { return id.Units == storedDigest(a) }
 
 // storedDigest shortens the digest of a's costs, because Units must not be negative.
-func storedDigest(a *durable.Adjustment) int64 { return int64(a.Digest >> 2) }
+func storedDigest(a *limiter.Adjustment) int64 { return int64(a.Digest >> 2) }
 
 // AdjustsOrdinary reports whether call is an adjustment that changes a limit which is not durable.
 func AdjustsOrdinary(call *limiter.Call) bool {
@@ -128,7 +127,7 @@ func (d *draft) applyAdjustment() error {
 	return d.runChanges(call)
 }
 
-func (d *draft) enterAdjustment(chain durable.Chain, units int64) {
+func (d *draft) enterAdjustment(chain limiter.SpillChain, units int64) {
 	for _, i := range chain {
 		r := d.loadOpenRow(i)
 		if r.hasLimit() {
@@ -152,14 +151,14 @@ func (d *draft) fillResults(repeated bool) error {
 	call := *d.call
 	call.ID = limiter.CallID{}
 	call.Quiet = true
-	err := d.m.options.Table.DoPinned(d.now, &call, d.results, durable.Anonymous, d.limits)
+	err := d.m.options.Table.DoPinned(d.now, &call, d.results, limiter.AnonymousAttempt, d.limits)
 	for i := range d.results {
 		d.results[i].Repeated = repeated
 	}
 	return err
 }
 
-// survey answers as durable.Adjustment.Survey describes.
+// survey answers as limiter.Adjustment.Survey describes.
 func (d *draft) survey() error {
 	knowsID := d.live(adjustmentKey(d.call)).Exists()
 	if err := d.fillResults(knowsID); err != nil {
@@ -169,7 +168,7 @@ func (d *draft) survey() error {
 		r := &d.results[i]
 		inUse := r.ResetAfter > 0
 		r.Allowed = inUse
-		r.Limit = durable.UnknownCount
+		r.Limit = limiter.UnknownCount
 	}
 	for i, c := range d.durableCharges {
 		r := &d.results[i]

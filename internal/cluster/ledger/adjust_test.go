@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -14,7 +13,7 @@ import (
 func (d *desk) adjustment(units int64, id uint64) *limiter.Call {
 	c := d.call(limiter.Adjust, 0)
 	c.ID = limiter.CallID{Hi: id}
-	c.Stamp.Adjustment = &durable.Adjustment{Units: []int64{units}}
+	c.Stamp.Adjustment = &limiter.Adjustment{Units: []int64{units}}
 	return c
 }
 
@@ -35,7 +34,7 @@ func chargingAll(call *limiter.Call, limits ...*limiter.Limit) *limiter.Call {
 	for _, l := range limits {
 		call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: cost})
 	}
-	call.Stamp.Scope = durable.Scope{Policy: 1}
+	call.Stamp.Scope = limiter.CounterScope{Policy: 1}
 	return call
 }
 

@@ -3,7 +3,6 @@ package ledger
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -20,7 +19,7 @@ var limitIndexes = func() (indexes [limiter.MaxCharges]int) {
 }()
 
 // chains yields each durable limit of the call in exactly one chain.
-func (d *draft) chains(yield func(durable.Chain) bool) {
+func (d *draft) chains(yield func(limiter.SpillChain) bool) {
 	spilling := d.call.SpillChains()
 	for _, chain := range spilling {
 		if !yield(chain) {
@@ -28,7 +27,7 @@ func (d *draft) chains(yield func(durable.Chain) bool) {
 		}
 	}
 	for i := range d.durableCharges {
-		inChain := slices.ContainsFunc(spilling, func(chain durable.Chain) bool { return slices.Contains(chain, i) })
+		inChain := slices.ContainsFunc(spilling, func(chain limiter.SpillChain) bool { return slices.Contains(chain, i) })
 		if inChain {
 			continue
 		}
@@ -41,7 +40,7 @@ func (d *draft) chains(yield func(durable.Chain) bool) {
 // isLinked reports whether the first limit of a chain keeps the usage that it spills in its timeline, so
 // that one call's refund can take back what another has spilled. For that, all of its period must spill
 // to one period of the next limit. Otherwise each call is divided by itself.
-func (d *draft) isLinked(chain durable.Chain) bool {
+func (d *draft) isLinked(chain limiter.SpillChain) bool {
 	if len(chain) < 2 || !d.keepsUsage() {
 		return false
 	}
@@ -54,7 +53,7 @@ func (d *draft) isLinked(chain durable.Chain) bool {
 }
 
 // planOf returns the call's plan for the first limit of a chain.
-func (d *draft) planOf(chain durable.Chain) plan {
+func (d *draft) planOf(chain limiter.SpillChain) plan {
 	l := d.call.Charges[chain[0]].Limit
 	return plan{count: l.Count, spills: !l.Soft && d.isLinked(chain)}
 }
@@ -79,13 +78,13 @@ func (r *row) setLimit(l *limiter.Limit) {
 // period. Otherwise that raise would pay for the earlier excess of those keys that make no call after it.
 func (d *draft) lastingLimit(r *row) *limiter.Limit {
 	c := &d.call.Charges[r.limit]
-	i := slices.IndexFunc(d.stamp.ShortRaises, func(raise durable.ShortRaise) bool { return raise.Tag == c.Tag })
+	i := slices.IndexFunc(d.stamp.ShortRaises, func(raise limiter.ShortRaise) bool { return raise.Tag == c.Tag })
 	if i < 0 {
 		return c.Limit
 	}
 	lasting := *c.Limit
 	switch count := d.stamp.ShortRaises[i].Lasting; {
-	case count != durable.UnknownCount:
+	case count != limiter.UnknownCount:
 		lasting.Count = count
 	case r.hasLimit():
 		lasting.Count = min(r.Count, lasting.Count)
@@ -106,7 +105,7 @@ func (d *draft) noteCheck(r *row) {
 }
 
 // enterCheck enters the call's check, which costs so many units.
-func (d *draft) enterCheck(chain durable.Chain, units int64) {
+func (d *draft) enterCheck(chain limiter.SpillChain, units int64) {
 	r := &d.rows[chain[0]]
 	d.noteCheck(r)
 	for _, i := range chain[1:] {
@@ -129,7 +128,7 @@ func (d *draft) enterCheck(chain durable.Chain, units int64) {
 }
 
 // spend adds units to a step of the chain's first limit, and passes on what that has no room for.
-func (d *draft) spend(chain durable.Chain, s *step, units int64) {
+func (d *draft) spend(chain limiter.SpillChain, s *step, units int64) {
 	r := &d.rows[chain[0]]
 	r.charge.step = s.id
 	if len(chain) == 1 {
@@ -143,7 +142,7 @@ func (d *draft) spend(chain durable.Chain, s *step, units int64) {
 	own := units
 	if !s.spills {
 		soft := d.call.Charges[r.limit].Limit.Soft
-		own = min(units, durable.Room(s.count, before.used(), soft))
+		own = min(units, limiter.SpillRoom(s.count, before.used(), soft))
 	}
 	s.add(own)
 	spilled := r.totals().spilled - before.spilled
@@ -161,7 +160,7 @@ func (d *draft) spend(chain durable.Chain, s *step, units int64) {
 }
 
 // spendLast spends units after all other events, under the call's count or the row's, whichever is higher.
-func (d *draft) spendLast(chain durable.Chain, units int64) {
+func (d *draft) spendLast(chain limiter.SpillChain, units int64) {
 	r := &d.rows[chain[0]]
 	p := d.planOf(chain)
 	p.count = max(p.count, r.Count)
@@ -170,7 +169,7 @@ func (d *draft) spendLast(chain durable.Chain, units int64) {
 }
 
 // enterSettlement adds the difference between the actual cost and the estimate of a check.
-func (d *draft) enterSettlement(chain durable.Chain, charges []charge, difference int64) {
+func (d *draft) enterSettlement(chain limiter.SpillChain, charges []charge, difference int64) {
 	if difference < 0 {
 		d.giveBack(chain, charges, -difference)
 		return
@@ -203,7 +202,7 @@ func (d *draft) enterSettlement(chain durable.Chain, charges []charge, differenc
 }
 
 // chargedTo returns the sum of a check's charges to some limits.
-func (d *draft) chargedTo(chain durable.Chain, charges []charge) (units int64) {
+func (d *draft) chargedTo(chain limiter.SpillChain, charges []charge) (units int64) {
 	for _, i := range chain {
 		c, _ := findCharge(charges, d.call.Charges[i].Tag)
 		units += c.units
@@ -213,7 +212,7 @@ func (d *draft) chargedTo(chain durable.Chain, charges []charge) (units int64) {
 
 // giveBack removes up to so many of the units that a check was charged. It returns by how much the usage
 // of the chain has fallen, which is less if a subtraction had covered them.
-func (d *draft) giveBack(chain durable.Chain, charges []charge, units int64) (fallen int64) {
+func (d *draft) giveBack(chain limiter.SpillChain, charges []charge, units int64) (fallen int64) {
 	d.limitSpilled(chain)
 	r := &d.rows[chain[0]]
 	earlier, _ := findCharge(charges, r.charge.tag)
@@ -245,7 +244,7 @@ func (d *draft) giveBack(chain durable.Chain, charges []charge, units int64) (fa
 }
 
 // subtract enters a negative adjustment. Credits come back before the allowance.
-func (d *draft) subtract(chain durable.Chain, units int64) {
+func (d *draft) subtract(chain limiter.SpillChain, units int64) {
 	for place := len(chain) - 1; place > 0; place-- {
 		// What the limit before has spilled in its period comes back through that limit's timeline.
 		d.limitSpilled(chain[place-1:])
@@ -260,7 +259,7 @@ func (d *draft) subtract(chain durable.Chain, units int64) {
 
 // subtractFromFirst enters a subtraction in the first limit of a chain. What that then spills less is
 // subtracted from the rest.
-func (d *draft) subtractFromFirst(chain durable.Chain, units int64) {
+func (d *draft) subtractFromFirst(chain limiter.SpillChain, units int64) {
 	if units <= 0 {
 		return
 	}
@@ -273,7 +272,7 @@ func (d *draft) subtractFromFirst(chain durable.Chain, units int64) {
 
 // limitSpilled precedes a change that can alter what earlier calls have spilled. The next limit may have
 // less than that, for example after an adjustment of the credits alone, or may no longer be linked.
-func (d *draft) limitSpilled(chain durable.Chain) {
+func (d *draft) limitSpilled(chain limiter.SpillChain) {
 	r := &d.rows[chain[0]]
 	if !d.isLinked(chain) {
 		r.unlink()

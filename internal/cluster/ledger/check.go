@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -34,9 +32,9 @@ func (d *draft) check() error {
 
 // firstAttempt decides a check of which the book has no earlier attempt.
 func (d *draft) firstAttempt() error {
-	attempt := durable.First
-	if d.ticket() == (durable.Ticket{}) && !d.hasID() {
-		attempt = durable.Anonymous
+	attempt := limiter.FirstAttempt
+	if d.ticket() == (limiter.Ticket{}) && !d.hasID() {
+		attempt = limiter.AnonymousAttempt
 	}
 
 	// The time of a share's check selects its periods, so the timelines say what the table is charged.
@@ -50,8 +48,8 @@ func (d *draft) firstAttempt() error {
 	}
 
 	// A late Occupy can be charged although it gets no slot.
-	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
-	mayCharge := ops.Of(call.Op).Charges
+	tookUnits := slices.ContainsFunc(d.limits, func(c limiter.DurableChange) bool { return c.Units > 0 })
+	mayCharge := call.Op.Properties().Charges
 	admitted := d.admitted()
 	isNewCharge := mayCharge && admitted && !d.results[0].Repeated
 	d.charged = isNewCharge || (mayCharge && tookUnits)
@@ -113,7 +111,7 @@ func (d *draft) enterReconciled() []limiter.Charge {
 
 // retry answers a node that sends a charged call again. For its caller, this is the first answer.
 func (d *draft) retry() error {
-	err := d.run(d.tableCall(), durable.Repeat)
+	err := d.run(d.tableCall(), limiter.RepeatedAttempt)
 	d.clearRepeated()
 	intentMayHaveCharged := d.call.Recheck && d.stamp.Intent.DueAt != 0
 	if intentMayHaveCharged {
@@ -181,7 +179,7 @@ func (e *earlierCall) exists() bool { return e.id.Exists() || e.receipt.exists()
 func (d *draft) findEarlier() (earlier earlierCall, found bool) {
 	// Even without an ID, a check that was delayed can find its receipt: a share has admitted it
 	// meanwhile, and its settlement has charged it.
-	anonymous := !d.hasID() && d.stamp.Ticket == durable.Ticket{}
+	anonymous := !d.hasID() && d.stamp.Ticket == limiter.Ticket{}
 	if anonymous && !d.isReconciled() {
 		return earlier, false
 	}
@@ -191,11 +189,11 @@ func (d *draft) findEarlier() (earlier earlierCall, found bool) {
 
 // repeat answers a caller that sends a charged check again.
 func (d *draft) repeat(earlier earlierCall) error {
-	alreadyAdmitted := ops.Of(d.call.Op).Confirms
+	alreadyAdmitted := d.call.Op.Properties().Confirms
 	if earlier.id.Exists() && !alreadyAdmitted && !earlier.id.matches(d.call) {
 		return d.refuseReusedID()
 	}
-	if err := d.run(d.tableCall(), durable.Repeat); err != nil {
+	if err := d.run(d.tableCall(), limiter.RepeatedAttempt); err != nil {
 		return err
 	}
 	if !d.admitted() {
@@ -206,7 +204,7 @@ func (d *draft) repeat(earlier earlierCall) error {
 	}
 
 	// The node's retry of a repeat is counted already.
-	if ops.Of(d.call.Op).Charges && d.ticketState() == ticketNew {
+	if d.call.Op.Properties().Charges && d.ticketState() == ticketNew {
 		d.countRepeat(earlier)
 	}
 	return nil

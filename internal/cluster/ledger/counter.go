@@ -3,35 +3,33 @@ package ledger
 import (
 	"cmp"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // A counter's entry has its usage in Units and the end of its period in End. Extra has its reported
 // thresholds, its scope, its periodInfo, its timeline and its tier.
 
-func counterOf(v Value) durable.Counter {
+func counterOf(v Value) limiter.DurableCounter {
 	f := fields{v.Extra}
-	return durable.Counter{Used: v.Units, End: v.End, Reports: int64(f.next())}
+	return limiter.DurableCounter{Used: v.Units, End: v.End, Reports: int64(f.next())}
 }
 
-func scopeOf(v Value) durable.Scope {
+func scopeOf(v Value) limiter.CounterScope {
 	f := fields{v.Extra}
 	f.skip(1) // the reported thresholds
-	return durable.Scope{Policy: f.next(), Generation: f.next()}
+	return limiter.CounterScope{Policy: f.next(), Generation: f.next()}
 }
 
 // Scope returns the scope of a counter. It is zero if no call of this release has used the counter.
-func (v Value) Scope() durable.Scope { return scopeOf(v) }
+func (v Value) Scope() limiter.CounterScope { return scopeOf(v) }
 
 // WithScope returns a counter with another scope.
-func (v Value) WithScope(scope durable.Scope) Value {
+func (v Value) WithScope(scope limiter.CounterScope) Value {
 	return v.withFields(counterOf(v).Reports, scope)
 }
 
 // withFields replaces the fields of a counter that this release knows.
-func (v Value) withFields(reports int64, scope durable.Scope) Value {
+func (v Value) withFields(reports int64, scope limiter.CounterScope) Value {
 	if reports == counterOf(v).Reports && scope == scopeOf(v) {
 		return v
 	}
@@ -64,9 +62,9 @@ func (b *Book) counter(key Key) Value {
 func (d *draft) counter(c *limiter.Charge) Value { return d.h.counter(c.ID(d.call.Subject)) }
 
 // setCounter records what the table has made of a charge's counter. r is its open row, or nil.
-func (d *draft) setCounter(of *limiter.Charge, change durable.Change, r *row) {
+func (d *draft) setCounter(of *limiter.Charge, change limiter.DurableChange, r *row) {
 	key := of.ID(d.call.Subject)
-	c := change.Counter
+	c := change.DurableCounter
 	old := d.h.counter(key)
 	isUnused := c.End == 0
 
@@ -99,14 +97,14 @@ func (d *draft) setCounter(of *limiter.Charge, change durable.Change, r *row) {
 // givesScopeTo reports whether the call should store its scope in a counter that it does not change. A lifetime
 // counter of an earlier release may never change again, and only its scope can free it.
 func (d *draft) givesScopeTo(counter Value) bool {
-	lacksScope := counter.End == never && scopeOf(counter) == durable.Scope{}
+	lacksScope := counter.End == never && scopeOf(counter) == limiter.CounterScope{}
 	return lacksScope && d.keepsUsage() && !d.m.disk.suspect
 }
 
 // pin gives the table a counter of a partition that this node owns.
 func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
 	c := counterOf(value)
-	c.Group = fairmemory.GroupOfHash(scopeOf(value).Policy)
+	c.Group = limiter.GroupOfHash(scopeOf(value).Policy)
 	m.options.Table.Pin(now, key, c)
 }
 

@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -42,7 +40,7 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 	case limiter.Reset:
 		err = d.reset()
 	default:
-		err = d.run(d.tableCall(), durable.Anonymous)
+		err = d.run(d.tableCall(), limiter.AnonymousAttempt)
 	}
 	if err != nil {
 		if invariants.Enabled {
@@ -58,11 +56,11 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 func (d *draft) conclude() *Pending {
 	op := d.call.Op
 	changed := len(d.changed) > 0
-	asksForUnits := ops.Of(op).Charges || op == limiter.Hold
+	asksForUnits := op.Properties().Charges || op == limiter.Hold
 	denied := asksForUnits && !d.admitted()
 
 	// A repeat changes nothing, but must wait too: the first attempt may not be stored yet.
-	waits := ops.Of(op).Writes
+	waits := op.Properties().Writes
 	if denied {
 		// The calls that have used up the limit may still be rolled back. This one is then decided again.
 		waits = changed || d.hasUnstoredCalls() || d.earlierAttemptMayReturn()
@@ -104,7 +102,7 @@ func (d *draft) needsDisk() bool {
 		err := d.m.options.Table.Look(d.now, d.call, d.results)
 		return err == nil && d.admitted()
 	default:
-		return ops.Of(d.call.Op).Writes
+		return d.call.Op.Properties().Writes
 	}
 }
 
@@ -112,16 +110,16 @@ func (d *draft) needsDisk() bool {
 func (d *draft) setCall(call *limiter.Call, results []limiter.Result) {
 	d.call = call
 	d.results = results
-	d.stamp = durable.Stamp{}
+	d.stamp = limiter.Stamp{}
 	if call.Stamp != nil {
 		d.stamp = *call.Stamp
 	}
 	if d.stamp.CheckedAt == 0 {
 		d.stamp.CheckedAt = d.now.Wall
 	}
-	d.limits = append(d.limits[:0], make([]durable.Change, len(call.Charges))...)
+	d.limits = append(d.limits[:0], make([]limiter.DurableChange, len(call.Charges))...)
 	for i, c := range d.durableCharges {
-		d.limits[i].Counter = counterOf(d.counter(c))
+		d.limits[i].DurableCounter = counterOf(d.counter(c))
 	}
 }
 
@@ -163,7 +161,7 @@ func (d *draft) tableCall() limiter.Call {
 }
 
 // run has the table decide call, and adds the counters that change to the record.
-func (d *draft) run(call limiter.Call, attempt durable.Attempt) error {
+func (d *draft) run(call limiter.Call, attempt limiter.Attempt) error {
 	if err := d.askTable(&call, attempt); err != nil {
 		return err
 	}
@@ -172,7 +170,7 @@ func (d *draft) run(call limiter.Call, attempt durable.Attempt) error {
 }
 
 // askTable has the table decide call. That fills d.results and d.limits, and changes no entry yet.
-func (d *draft) askTable(call *limiter.Call, attempt durable.Attempt) error {
+func (d *draft) askTable(call *limiter.Call, attempt limiter.Attempt) error {
 	if err := d.claimRoom(call.Op, attempt); err != nil {
 		return err
 	}
@@ -185,10 +183,10 @@ func (d *draft) peekCall() limiter.Call {
 
 // peek fills the results without changing anything.
 func (d *draft) peek() error {
-	return d.run(d.peekCall(), durable.Anonymous)
+	return d.run(d.peekCall(), limiter.AnonymousAttempt)
 }
 
 // acknowledge answers a call that has nothing left to do.
 func (d *draft) acknowledge() error {
-	return d.run(d.peekCall(), durable.Repeat)
+	return d.run(d.peekCall(), limiter.RepeatedAttempt)
 }

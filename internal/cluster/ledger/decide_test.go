@@ -8,8 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -34,7 +32,7 @@ func newDesk(t *testing.T) *desk {
 }
 
 func (d *desk) restart() {
-	o := Options{Table: nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100}
+	o := Options{Table: limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100}
 	if len(d.stored) > 0 {
 		o.Uptime = uptime.Log{}.Add(0, d.history.uptime.Began()).Add(0, d.now.Wall) // a directory knows when it began
 	}
@@ -60,7 +58,7 @@ func (d *desk) call(op limiter.Op, cost int64) *limiter.Call {
 	d.pass(time.Millisecond)
 	return &limiter.Call{
 		Op: op, Subject: limiter.Subject{Hi: 1, Lo: 2}, Charges: []limiter.Charge{{Limit: &deskQuota, Tag: deskQuota.Tag(), Cost: cost}},
-		Stamp: &durable.Stamp{Ticket: durable.Ticket{Slot: uint64(d.now.Wall), Number: 1}, CheckedAt: d.now.Wall},
+		Stamp: &limiter.Stamp{Ticket: limiter.Ticket{Slot: uint64(d.now.Wall), Number: 1}, CheckedAt: d.now.Wall},
 	}
 }
 
@@ -77,7 +75,7 @@ func (d *desk) shared(c *limiter.Call) *limiter.Call {
 	c.Op = limiter.Confirm
 	c.Purpose = limiter.ForReconcile
 	c.Hold = limiter.HoldID{Hi: c.Stamp.Ticket.Slot}
-	c.Stamp.Ticket = durable.Ticket{}
+	c.Stamp.Ticket = limiter.Ticket{}
 	return c
 }
 
@@ -85,7 +83,7 @@ func (d *desk) settlement(check *limiter.Call, actual int64) *limiter.Call {
 	c := d.call(limiter.Settle, actual)
 	c.Receipt = check.Receipt
 	c.Charged = check.Charges[0].Cost
-	c.Stamp = &durable.Stamp{CheckedAt: check.Stamp.CheckedAt, Recorded: check.Purpose == limiter.ForCheck}
+	c.Stamp = &limiter.Stamp{CheckedAt: check.Stamp.CheckedAt, Recorded: check.Purpose == limiter.ForCheck}
 	if !c.Stamp.Recorded {
 		c.Stamp.Estimates = []int64{c.Charged}
 	}

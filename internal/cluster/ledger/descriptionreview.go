@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/background"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -70,7 +70,7 @@ func (d *draft) restoreDescriptions(e Entry) {
 func (r *Runner) ReviewDescriptions() {
 	var due []int
 	r.Step(func(m *Machine, now limiter.Instant) { due = m.dueForReview(now) })
-	var pacer background.Pacer
+	var pacer sched.Pacer
 	for _, p := range due {
 		pacer.Pace()
 		r.Step(func(m *Machine, now limiter.Instant) { m.review(now, p) })

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -30,9 +29,9 @@ type draft struct {
 	// The other fields are set if the record is for a call.
 	call    *limiter.Call
 	results []limiter.Result
-	stamp   durable.Stamp
+	stamp   limiter.Stamp
 	// limits has an element for each charge of the call.
-	limits []durable.Change
+	limits []limiter.DurableChange
 	// rows is empty unless the call changes usage. It then has an element for each charge, and after those
 	// any periods from which a settlement moves its check.
 	rows []row

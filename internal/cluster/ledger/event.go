@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -59,7 +58,7 @@ func periodOf(l *limiter.Limit, now time.Time, left time.Duration) (start, end t
 	switch l.Align {
 	case limiter.AlignCalendar:
 		step := time.Minute
-		if billinganchor.Is(l.Anchor) {
+		if limiter.IsCycle(l.Anchor) {
 			step = time.Second
 		}
 		end = end.Round(step) // not to the calendar, because the window may have an earlier anchor

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -62,7 +60,7 @@ func (d *draft) recordEvents() {
 		return
 	}
 	op := d.call.Op
-	reconciled := d.isReconciled() && (ops.Of(op).Charges || op == limiter.Settle)
+	reconciled := d.isReconciled() && (op.Properties().Charges || op == limiter.Settle)
 	for i, c := range d.durableCharges {
 		result := d.results[i]
 		if reconciled && d.hasRoomForEvents() {
@@ -99,8 +97,8 @@ func (d *draft) reportReconciled(c *limiter.Charge) limiter.Result {
 	}
 	key := c.ID(call.Subject)
 	results := make([]limiter.Result, 1)
-	changes := []durable.Change{{Counter: counterOf(d.h.counter(key))}}
-	if err := d.m.options.Table.DoPinned(d.now, &call, results, durable.Anonymous, changes); err != nil {
+	changes := []limiter.DurableChange{{DurableCounter: counterOf(d.h.counter(key))}}
+	if err := d.m.options.Table.DoPinned(d.now, &call, results, limiter.AnonymousAttempt, changes); err != nil {
 		return limiter.Result{} // a handoff has begun
 	}
 	d.setCounter(c, changes[0], nil)

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
@@ -21,7 +19,7 @@ func (d *desk) floodCheck(n, keys uint64, withID bool) *limiter.Call {
 	c := d.attempt(1)
 	c.Subject = limiter.Subject{Hi: 3, Lo: hashOf(n % keys)}
 	c.Charges[0].Limit = &floodQuota
-	c.Stamp.Ticket = durable.Ticket{Slot: 1, Number: n + 1}
+	c.Stamp.Ticket = limiter.Ticket{Slot: 1, Number: n + 1}
 	c.Stamp.Scope.Policy = hashOf(1)
 	c.ID.Hi = hashOf(n)
 	c.Receipt.Hi = c.ID.Hi
@@ -89,7 +87,7 @@ func TestFullNodeKeepsRecentIDs(t *testing.T) {
 				testkit.FullOnly(t)
 			}
 			d := newDesk(t)
-			table := nodetable.New(limiter.TableOptions{Partitions: ring.Partitions})
+			table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
 			d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: minMaxCalls})
 			isRepeat := func(call *limiter.Call, slot uint64) bool {
 				call.Stamp.Ticket.Slot = slot
@@ -138,7 +136,7 @@ func (d *desk) checkWithID(n, keys uint64) *limiter.Call {
 
 func (d *desk) floodSettlement(check *limiter.Call) *limiter.Call {
 	c := &limiter.Call{Op: limiter.Settle, Subject: check.Subject, Receipt: check.Receipt, Charges: check.Charges}
-	c.Stamp = &durable.Stamp{CheckedAt: check.Stamp.CheckedAt, Recorded: true}
+	c.Stamp = &limiter.Stamp{CheckedAt: check.Stamp.CheckedAt, Recorded: true}
 	return c
 }
 
@@ -333,7 +331,7 @@ func settleForAnHour(b *testing.B, keys uint64, withID bool) {
 	const chartMemory = 230 << 20
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(chartMemory))
 	maxKeys := 2 * resources.Memory(chartMemory).DefaultMaxKeys(true)
-	table := nodetable.New(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
 	d := newDesk(nil)
 	d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: maxKeys / 2})
 	ordinary := floodQuota

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -49,7 +48,7 @@ func (m *Machine) SetGenerations(now limiter.Instant, current map[uint64]Resets)
 }
 
 // noteUse starts the grace period again if a node still checks keys in an earlier generation.
-func (m *Machine) noteUse(now limiter.Instant, scope durable.Scope) {
+func (m *Machine) noteUse(now limiter.Instant, scope limiter.CounterScope) {
 	if g := m.generations[scope.Policy]; g != nil && scope.Generation < g.number {
 		g.restartGrace(now)
 	}
@@ -82,7 +81,7 @@ func (r Resets) latest() uint64 {
 
 // Cleared reports whether a reset has cleared a period that was counted in scope. A reset leaves the periods
 // that have ended, so the latest one alone cannot tell: the period may have ended between two of them.
-func (r Resets) Cleared(scope durable.Scope, end int64) bool {
+func (r Resets) Cleared(scope limiter.CounterScope, end int64) bool {
 	endMillis := uint64(milliseconds(end)) // a generation is the time of its reset
 	clears := func(generation uint64) bool { return scope.Generation < generation && generation < endMillis }
 	return slices.ContainsFunc(r, clears)
@@ -227,7 +226,7 @@ func (b *Book) moveCounter(e Entry, to Policy, now int64) {
 	info, _ := periodInfoOf(e.Value)
 	shift := info.salt ^ to.Salt
 	e.Key.Subject.Hi ^= shift
-	e.Value = e.MovedTo(durable.Scope{Policy: e.policy(), Generation: to.Generation}, shift)
+	e.Value = e.MovedTo(limiter.CounterScope{Policy: e.policy(), Generation: to.Generation}, shift)
 	if later := b.entries.get(e.Key); later.End > now && e.End > now {
 		e.Units += later.Units // the node heard of the reset a moment before it changed clusters
 	}

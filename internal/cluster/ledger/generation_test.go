@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -25,7 +24,7 @@ func TestOnlyEarlierGenerationsAreDeleted(t *testing.T) {
 			d := newDesk(t)
 			scoped := func(op limiter.Op) *limiter.Call {
 				call := d.call(op, 3)
-				call.Stamp.Scope = durable.Scope{Policy: 1, Generation: 5}
+				call.Stamp.Scope = limiter.CounterScope{Policy: 1, Generation: 5}
 				return call
 			}
 			d.do(scoped(limiter.Take))
@@ -54,7 +53,7 @@ func TestPeekGivesAMigratedCounterItsScope(t *testing.T) {
 	lifetime.Calendar = limiter.Lifetime
 	peek := d.call(limiter.Peek, 1)
 	peek.Charges[0].Limit = &lifetime
-	peek.Stamp.Scope = durable.Scope{Policy: 1}
+	peek.Stamp.Scope = limiter.CounterScope{Policy: 1}
 	key := peek.Charges[0].ID(peek.Subject)
 	d.stored[key] = Value{End: never, Units: 100}
 	d.restart()

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -20,7 +19,7 @@ const (
 
 // DueIntent is the intent of a request that its node may not have finished.
 type DueIntent struct {
-	durable.Intent
+	limiter.Intent
 	// Voided is set if the intent has come with a void.
 	Voided bool
 
@@ -81,7 +80,7 @@ func (m *Machine) DropIntent(now limiter.Instant, in DueIntent) {
 		return // the call was voided meanwhile, or its slot reused
 	}
 	t := ticketOf(value)
-	t.intent = durable.Intent{}
+	t.intent = limiter.Intent{}
 	d.set(key, t.value())
 	d.publish()
 }

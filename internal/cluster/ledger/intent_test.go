@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -12,7 +11,7 @@ import (
 // joined returns a check with an intent that is due in a second.
 func (d *desk) joined(cost int64) *limiter.Call {
 	c := d.call(limiter.Take, cost)
-	c.Stamp.Intent = durable.Intent{DueAt: d.now.Wall + int64(time.Second), Calls: "the calls"}
+	c.Stamp.Intent = limiter.Intent{DueAt: d.now.Wall + int64(time.Second), Calls: "the calls"}
 	return c
 }
 
@@ -27,7 +26,7 @@ func (d *desk) wantDue(n int) []DueIntent {
 
 func (d *desk) probeFinds(check *limiter.Call) bool {
 	probe := d.void(check)
-	probe.Stamp = &durable.Stamp{Ticket: check.Stamp.Ticket, CheckedAt: check.Stamp.CheckedAt, Probe: true}
+	probe.Stamp = &limiter.Stamp{Ticket: check.Stamp.Ticket, CheckedAt: check.Stamp.CheckedAt, Probe: true}
 	results := make([]limiter.Result, 1)
 	_, err := d.Decide(d.now, probe, results)
 	testkit.Must(d.t, err)
@@ -59,7 +58,7 @@ func TestReusedSlotEndsItsIntent(t *testing.T) {
 	d := newDesk(t)
 	check := d.joined(5)
 	next := d.call(limiter.Take, 1)
-	next.Stamp.Ticket = durable.Ticket{Slot: check.Stamp.Ticket.Slot, Number: 2}
+	next.Stamp.Ticket = limiter.Ticket{Slot: check.Stamp.Ticket.Slot, Number: 2}
 	d.do(check, next, d.void(next))
 	d.pass(time.Minute)
 	d.wantDue(0)

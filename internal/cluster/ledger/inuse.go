@@ -1,14 +1,13 @@
 package ledger
 
 import (
-	"github.com/murmurate/murmurate/internal/base/background"
-	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // UsedLimit stands for the counters of one limit. Its Scope is zero if an early release wrote them.
 type UsedLimit struct {
-	durable.Scope
+	limiter.CounterScope
 	Tag uint64
 }
 
@@ -25,7 +24,7 @@ func (r *Runner) UsedLimits() map[UsedLimit]bool {
 	})
 
 	used := make(map[UsedLimit]bool)
-	var pacer background.Pacer
+	var pacer sched.Pacer
 	for _, p := range partitions {
 		pacer.Pace()
 		r.Step(func(m *Machine, now limiter.Instant) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -65,7 +64,7 @@ func (id periodID) compare(other periodID) int {
 func resetKey(subject limiter.Subject, tag uint64) Key { return newKey(kindReset, subject, tag) }
 
 // transferKey returns the key of a subject's running total in the transfer of a source's period.
-func transferKey(subject limiter.Subject, tag, pair uint64, p durable.SourcePeriod) Key {
+func transferKey(subject limiter.Subject, tag, pair uint64, p limiter.SourcePeriod) Key {
 	return newKey(kindTransfer, subject, hashOf(tag, pair, uint64(p.End), uint64(p.ResetAt)))
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -64,7 +63,7 @@ type Pending struct {
 
 // callMemory is what a waiting call needs besides its Pending. It is reused after the call has succeeded.
 type callMemory struct {
-	call     latereply.Buffer
+	call     limiter.CallBuffer
 	replaced []Entry
 }
 

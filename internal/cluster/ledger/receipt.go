@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -45,7 +44,7 @@ type receipt struct {
 	// A spare receipt has none, except under ignoredTag.
 	charges []charge
 	// scope is that of the check. It is zero once the receipt is settled.
-	scope durable.Scope
+	scope limiter.CounterScope
 	// tier is the Stamp.Tier of a check that has charged nothing to one of its limits. It is empty once the receipt is settled.
 	tier string
 	// saved is the span of the book that had the receipt, if it is from a backup.
@@ -73,7 +72,7 @@ func receiptOf(key Key, v Value) receipt {
 	r.lo = f.next()
 	r.checkedAt = int64(f.next())
 	r.charges = f.charges()
-	r.scope = durable.Scope{Policy: f.next(), Generation: f.next()}
+	r.scope = limiter.CounterScope{Policy: f.next(), Generation: f.next()}
 	r.saved = f.span()
 	f.skip(1) // see unusedReceiptField
 	f.steps(r.charges)
@@ -225,7 +224,7 @@ func (d *draft) closeReceipt(r receipt, corrections []charge, overtakes bool) {
 	}
 	r.flags |= receiptSettled
 	r.charges = corrections
-	r.scope = durable.Scope{}
+	r.scope = limiter.CounterScope{}
 	r.tier = ""
 	d.setReceipt(r)
 }

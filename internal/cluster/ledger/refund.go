@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -17,7 +16,7 @@ func (d *draft) refund() error {
 		return d.probe()
 	}
 	state := d.ticketState()
-	isVoid := d.stamp.Ticket != durable.Ticket{}
+	isVoid := d.stamp.Ticket != limiter.Ticket{}
 	if state.isOver() {
 		return d.acknowledge() // the check is voided already, or its outcome can no longer change
 	}

@@ -3,7 +3,6 @@ package ledger
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -53,7 +52,7 @@ func (d *draft) reset() error {
 	for i, c := range d.durableCharges {
 		periods[i] = d.periods(c)
 	}
-	if err := d.run(d.tableCall(), durable.Anonymous); err != nil {
+	if err := d.run(d.tableCall(), limiter.AnonymousAttempt); err != nil {
 		return err
 	}
 	for i, c := range d.durableCharges {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -17,7 +16,7 @@ func TestRestoreKeepsOneWholeEntryForEachCounter(t *testing.T) {
 		key := call.Charges[0].ID(call.Subject)
 		p := d.partitionOf(key.Subject)
 		end := d.now.Wall + int64(time.Minute)
-		extra := Value{}.withFields(3, durable.Scope{Policy: 1, Generation: 2}).Extra + "a later field"
+		extra := Value{}.withFields(3, limiter.CounterScope{Policy: 1, Generation: 2}).Extra + "a later field"
 		laterKind := Entry{Key{Subject: key.Subject, Algorithm: 0x7f}, Value{End: never, Extra: "a later kind"}}
 		entries := []Entry{{key, Value{End: end, Units: 5, Extra: extra}}, {key.Untagged(), Value{End: end, Units: 9}}, laterKind}
 		for _, i := range order {

@@ -5,14 +5,13 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/uptime"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // restartAfter starts the desk's node again after a downtime. log has its earlier runs.
 func (d *desk) restartAfter(down time.Duration, log uptime.Log, alone bool) {
 	d.pass(down)
-	table := nodetable.New(limiter.TableOptions{MaxKeys: 100, Partitions: 4})
+	table := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 100, Partitions: 4})
 	d.Machine = New(Options{Table: table, Partitions: 4, Alone: alone, MaxCalls: 100, Uptime: log})
 	for key, value := range d.stored {
 		d.Load(Entry{key, value})

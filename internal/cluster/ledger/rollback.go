@@ -3,7 +3,6 @@ package ledger
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -53,7 +52,7 @@ func (d *draft) undo(c *Pending) {
 			d.limits[i].Units = -c.Call.Charges[i].Cost
 		}
 		refund := d.refundCall(c.decidedAt)
-		_ = d.m.options.Table.DoPinned(d.now, refund, d.results, durable.First, d.limits) // it fails only in a handoff
+		_ = d.m.options.Table.DoPinned(d.now, refund, d.results, limiter.FirstAttempt, d.limits) // it fails only in a handoff
 	}
 	for _, e := range slices.Backward(c.replaced) {
 		// A sender that has given up on the call may have used its slot for another key since.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -82,7 +80,7 @@ func (k keptRoom) count(policy uint64, now int64) (counters int) {
 
 // claimRoom tells the table whether it must take the call's counters. It returns limiter.ErrFull
 // if the call is for a new key of a policy that has too many.
-func (d *draft) claimRoom(op limiter.Op, attempt durable.Attempt) error {
+func (d *draft) claimRoom(op limiter.Op, attempt limiter.Attempt) error {
 	// A share has served the units of a reconciled call. A refusal would also hold up the calls of
 	// other policies, which that share delivers in the same sequence.
 	hasRoom := d.isReconciled() || d.keyKeepsRoom()
@@ -90,7 +88,7 @@ func (d *draft) claimRoom(op limiter.Op, attempt durable.Attempt) error {
 		d.limits[i].HasRoom = hasRoom
 	}
 	peeksAtRoom := op == limiter.Peek && d.call.Recheck
-	isNewRequest := (ops.Of(op).Asks || peeksAtRoom) && attempt != durable.Repeat
+	isNewRequest := (op.Properties().Asks || peeksAtRoom) && attempt != limiter.RepeatedAttempt
 	if isNewRequest && !hasRoom && d.m.keepsTooMuchRoom(d.stamp.Scope.Policy, d.now.Wall) {
 		return limiter.ErrFull
 	}

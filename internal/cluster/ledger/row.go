@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -160,7 +159,7 @@ func (d *draft) runChanges(call limiter.Call) error {
 			d.limits[r.limit].Units = r.change()
 		}
 	}
-	return d.run(call, durable.First)
+	return d.run(call, limiter.FirstAttempt)
 }
 
 // save adds to the record what the table has made of the call's counters, and the rows if it has some.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,7 +18,7 @@ func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept clustert
 	case c != nil:
 		call = c.Call
 	case errors.Is(err, ErrDiskSuspect):
-		call = latereply.Clone(call)
+		call = limiter.CloneCall(call)
 	default:
 		return nil, err
 	}

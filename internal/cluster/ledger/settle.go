@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -81,7 +80,7 @@ func (d *draft) applySettlement(r receipt) error {
 
 // settleChain enters the settlement in the rows of a chain. charges are those of the check.
 // It returns the costs that need a tombstone, because the check has been moved out of their periods.
-func (d *draft) settleChain(chain durable.Chain, charges []charge, overtakes bool) (voided []voidedCost) {
+func (d *draft) settleChain(chain limiter.SpillChain, charges []charge, overtakes bool) (voided []voidedCost) {
 	for _, i := range chain {
 		d.loadRowOfCheck(i, charges)
 	}
@@ -109,7 +108,7 @@ func (d *draft) isMisplaced(i int) bool {
 
 // moveCheck takes a misplaced check out of the period that it was charged to, and enters it in that of its
 // time. It returns the new charges, and the costs that need a tombstone.
-func (d *draft) moveCheck(chain durable.Chain, charges []charge) (moved []charge, voided []voidedCost) {
+func (d *draft) moveCheck(chain limiter.SpillChain, charges []charge) (moved []charge, voided []voidedCost) {
 	estimate := d.chargedTo(chain, charges)
 	d.giveBack(chain, charges, estimate)
 	if d.lastExportedTicket() > d.now.Wall {
@@ -128,14 +127,14 @@ func (d *draft) moveCheck(chain durable.Chain, charges []charge) (moved []charge
 }
 
 // enterEstimate enters the check of a settlement, and returns its charges. They are no part of the corrections.
-func (d *draft) enterEstimate(chain durable.Chain, estimate int64) []charge {
+func (d *draft) enterEstimate(chain limiter.SpillChain, estimate int64) []charge {
 	d.takeCharges(chain) // discards what moveCheck has given back
 	d.enterCheck(chain, estimate)
 	return d.takeCharges(chain)
 }
 
 // takeCharges returns what the call has entered in the rows of a chain so far, and starts them anew.
-func (d *draft) takeCharges(chain durable.Chain) (charges []charge) {
+func (d *draft) takeCharges(chain limiter.SpillChain) (charges []charge) {
 	for _, i := range chain {
 		c := &d.rows[i].charge
 		charges = append(charges, *c)

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -169,7 +168,7 @@ func (b *Book) openPeriodFor(o overflow, l *limiter.Limit, policy Policy, now in
 		info.hasKey = true
 	}
 	counter := Value{End: p.End, Units: max(o.units, 0)}
-	counter = counter.withFields(0, durable.Scope{Policy: o.policy, Generation: policy.Generation})
+	counter = counter.withFields(0, limiter.CounterScope{Policy: o.policy, Generation: policy.Generation})
 	b.mergeEntry(key, counter.withPeriodInfo(info), now)
 	return p
 }

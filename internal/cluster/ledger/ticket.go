@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/batchnumber"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -44,7 +42,7 @@ type ticketEntry struct {
 	state  ticketState
 	// charges is set for a check in ticketApplied.
 	charges []charge
-	intent  durable.Intent
+	intent  limiter.Intent
 }
 
 // ticketNumberOf, ticketStateOf and hasIntent decode one field of a ticketEntry, without an allocation.
@@ -63,7 +61,7 @@ func ticketOf(v Value) ticketEntry {
 	t.state = ticketState(f.next() &^ intentBit)
 	t.charges = f.charges()
 	if hasIntent(v) {
-		t.intent = durable.Intent{DueAt: int64(f.next()), Calls: f.text()}
+		t.intent = limiter.Intent{DueAt: int64(f.next()), Calls: f.text()}
 	}
 	f.steps(t.charges)
 	return t
@@ -83,17 +81,17 @@ func (t *ticketEntry) value() Value {
 }
 
 // ticket returns the call's ticket. A reconciled call without one gets it from its batch number.
-func (d *draft) ticket() durable.Ticket {
-	if d.stamp.Ticket != (durable.Ticket{}) || !d.isReconciled() {
+func (d *draft) ticket() limiter.Ticket {
+	if d.stamp.Ticket != (limiter.Ticket{}) || !d.isReconciled() {
 		return d.stamp.Ticket
 	}
-	number := batchnumber.FromHold(d.call.Hold)
+	number := limiter.BatchNumberOf(d.call.Hold)
 	if number.IsZero() {
-		return durable.Ticket{}
+		return limiter.Ticket{}
 	}
 
 	// Each place of a sequence is a slot, which the next batch reuses. Ticket numbers begin at 1.
-	return durable.Ticket{Slot: hashOf(number.Sequence, number.Place), Number: number.Batch + 1}
+	return limiter.Ticket{Slot: hashOf(number.Sequence, number.Place), Number: number.Batch + 1}
 }
 
 func (d *draft) ticketKey() Key { return d.m.ticketKey(d.h.partition, d.ticket().Slot) }
@@ -142,7 +140,7 @@ func (d *draft) setTicket(state ticketState, charges []charge) {
 		return
 	}
 	life := ticketLife
-	if d.stamp.Ticket == (durable.Ticket{}) { // it is a share's number
+	if d.stamp.Ticket == (limiter.Ticket{}) { // it is a share's number
 		life = shareLife
 	}
 	t := ticketEntry{end: d.now.Wall + life, number: number, state: state, charges: charges, intent: d.stamp.Intent}

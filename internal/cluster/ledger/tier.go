@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -11,7 +9,7 @@ import (
 // noteTier gives r the tier of the call's check, unless a later check has counted in r.
 func (d *draft) noteTier(r *row) {
 	// A check without a cost leaves no trace in an unused period, so its settlement can be the first to bring the tier.
-	standsForCheck := ops.Of(d.call.Op).Charges || d.call.Op == limiter.Settle
+	standsForCheck := d.call.Op.Properties().Charges || d.call.Op == limiter.Settle
 	at := d.checkTime()
 	isLatest := at > r.earlierCheck || (at == r.earlierCheck && r.Tier == "")
 	bringsTierLate := standsForCheck && isLatest && d.stamp.Tier != ""
@@ -19,7 +17,7 @@ func (d *draft) noteTier(r *row) {
 		return
 	}
 	r.Tier = d.stamp.Tier
-	if r.Tier == durable.NoTier {
+	if r.Tier == limiter.NoTier {
 		r.Tier = ""
 	}
 }

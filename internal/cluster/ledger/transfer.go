@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,10 +13,10 @@ import (
 
 // Offer is what the source of a transfer has of one durable limit.
 type Offer struct {
-	Period durable.SourcePeriod
+	Period limiter.SourcePeriod
 	// Total is the usage to move, including what was released before.
 	Total int64
-	// Count and Anchor are those that last applied. Count is durable.UnknownCount if none has.
+	// Count and Anchor are those that last applied. Count is limiter.UnknownCount if none has.
 	Count, Anchor int64
 	// Partial is set if the source keeps the estimates of open receipts, which their settlements will correct.
 	Partial bool
@@ -31,11 +30,11 @@ func (o *Offer) result(source limiter.Source) limiter.Result {
 	}
 }
 
-// OfferOf unpacks the result that a durable.Offer has for a durable limit.
+// OfferOf unpacks the result that a limiter.TransferOffer has for a durable limit.
 func OfferOf(r *limiter.Result) Offer {
 	return Offer{
 		Partial: !r.Allowed, Count: r.Limit, Total: r.Remaining, Anchor: r.Excess,
-		Period: durable.SourcePeriod{End: int64(r.ResetAfter), ResetAt: int64(r.NextUnit)},
+		Period: limiter.SourcePeriod{End: int64(r.ResetAfter), ResetAt: int64(r.NextUnit)},
 	}
 }
 
@@ -45,7 +44,7 @@ type transferTotal struct {
 	// subtractedAt is the time of the source's latest release in its timeline. It is 0 at a destination.
 	subtractedAt int64
 	// scope, tag and algorithm are those of the counter.
-	scope     durable.Scope
+	scope     limiter.CounterScope
 	tag       uint64
 	algorithm limiter.Algorithm
 	// end is that of the source's period, or that of the destination's if it is later.
@@ -58,7 +57,7 @@ type transferTotal struct {
 func transferTotalOf(v Value) transferTotal {
 	f := fields{v.Extra}
 	t := transferTotal{units: v.Units, subtractedAt: int64(f.next())}
-	t.scope = durable.Scope{Policy: f.next(), Generation: f.next()} // where a counter has it
+	t.scope = limiter.CounterScope{Policy: f.next(), Generation: f.next()} // where a counter has it
 	t.tag = f.next()
 	t.algorithm = limiter.Algorithm(f.next())
 	t.end = int64(f.next())
@@ -91,14 +90,14 @@ func (d *draft) newTotal(c *limiter.Charge, units, end int64) transferTotal {
 }
 
 // decideTransfer is the rest of Decide for a step of a transfer.
-func (d *draft) decideTransfer(t *durable.Transfer) (*Pending, error) {
+func (d *draft) decideTransfer(t *limiter.Transfer) (*Pending, error) {
 	var err error
 	switch t.Step {
-	case durable.Offer:
+	case limiter.TransferOffer:
 		return nil, d.offer(t)
-	case durable.Receive:
+	case limiter.TransferReceive:
 		err = d.receive(t)
-	case durable.Release:
+	case limiter.TransferRelease:
 		err = d.release(t)
 	}
 	if err != nil {
@@ -112,13 +111,13 @@ func (d *draft) decideTransfer(t *durable.Transfer) (*Pending, error) {
 }
 
 // offer answers for the durable limits as [OfferOf] reads it, and for the others as a peek does.
-func (d *draft) offer(t *durable.Transfer) error {
+func (d *draft) offer(t *limiter.Transfer) error {
 	if err := d.fillResults(false); err != nil {
 		return err
 	}
 	for i, c := range d.durableCharges {
 		p := d.offeredPeriod(i)
-		o := Offer{Period: durable.SourcePeriod{End: p.End, ResetAt: d.lastReset(c).at}, Count: durable.UnknownCount}
+		o := Offer{Period: limiter.SourcePeriod{End: p.End, ResetAt: d.lastReset(c).at}, Count: limiter.UnknownCount}
 		if last, found := d.lastKnownLimit(c); found {
 			o.Count = last.Count
 			o.Anchor = last.Anchor
@@ -184,7 +183,7 @@ func (d *draft) released(key Key, t *timeline) int64 {
 }
 
 // receive adds what the destination lacks of the source's totals.
-func (d *draft) receive(t *durable.Transfer) error {
+func (d *draft) receive(t *limiter.Transfer) error {
 	totals := d.stamp.Adjustment.Units
 	missing := make([]int64, len(totals))
 	for i, c := range d.durableCharges {
@@ -265,7 +264,7 @@ func (d *draft) endPeriodAt(i int, end int64) {
 }
 
 // release subtracts what the destination has received, and the source still counts.
-func (d *draft) release(t *durable.Transfer) error {
+func (d *draft) release(t *limiter.Transfer) error {
 	if err := d.fillResults(false); err != nil {
 		return err
 	}
@@ -302,7 +301,7 @@ func (d *draft) release(t *durable.Transfer) error {
 
 // loadReleasedRow loads the period p of the call's limit i, which may have ended since the offer. It returns nil if
 // the counter was reset or emptied meanwhile.
-func (d *draft) loadReleasedRow(i int, p durable.SourcePeriod) *row {
+func (d *draft) loadReleasedRow(i int, p limiter.SourcePeriod) *row {
 	switch {
 	case p.End == 0:
 		return nil

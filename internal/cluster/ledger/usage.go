@@ -3,8 +3,6 @@ package ledger
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -13,12 +11,12 @@ import (
 
 // keepsUsage reports whether the call names its policy, without which no period can be listed. Calls
 // without a stamp do not.
-func (d *draft) keepsUsage() bool { return d.stamp.Scope != durable.Scope{} }
+func (d *draft) keepsUsage() bool { return d.stamp.Scope != limiter.CounterScope{} }
 
 // isFreshCheck reports whether the call has the limits that are in force for its key.
 func (d *draft) isFreshCheck() bool {
 	getsReceipt := d.call.Op == limiter.Peek && d.stamp.Recorded
-	isCheck := ops.Of(d.call.Op).Charges || getsReceipt
+	isCheck := d.call.Op.Properties().Charges || getsReceipt
 	return isCheck && d.call.Purpose == limiter.ForCheck
 }
 

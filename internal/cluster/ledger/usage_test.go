@@ -7,17 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-var listedScope = durable.Scope{Policy: 9}
+var listedScope = limiter.CounterScope{Policy: 9}
 
 // listed makes a call one of a policy that stores keys, and keeps usage for a day.
 func listed(c *limiter.Call) *limiter.Call {
 	c.Stamp.Scope = listedScope
-	c.Stamp.Listing = durable.Listing{Key: "acme", Keep: day}
+	c.Stamp.Listing = limiter.Listing{Key: "acme", Keep: day}
 	return c
 }
 

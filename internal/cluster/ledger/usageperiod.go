@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -162,7 +161,7 @@ func (v Value) withPeriodInfo(info periodInfo) Value {
 }
 
 // MovedTo returns a counter for another scope, in which shift is XORed into its subject.
-func (v Value) MovedTo(scope durable.Scope, shift uint64) Value {
+func (v Value) MovedTo(scope limiter.CounterScope, shift uint64) Value {
 	v = v.WithScope(scope)
 	info, found := periodInfoOf(v)
 	if !found {

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // UsageReader lists the usage of one policy, a partition at a time. Only Copy needs the ledger's lock.
 type UsageReader struct {
 	// Scope and Salt are those of the policy's latest reset.
-	Scope durable.Scope
+	Scope limiter.CounterScope
 	Salt  uint64
 	// Resets has the recent resets, including that one.
 	Resets Resets
@@ -159,7 +158,7 @@ func (r *UsageReader) periodInfoOf(e Entry) (info periodInfo, listed bool) {
 		return info, false
 	}
 	scope := scopeOf(e.Value)
-	hasScope := scope != durable.Scope{}
+	hasScope := scope != limiter.CounterScope{}
 	if hasScope && (scope.Policy != r.Scope.Policy || r.Resets.Cleared(scope, e.End)) {
 		return info, false
 	}

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -89,7 +88,7 @@ type voidedCost struct {
 
 // voidedCosts returns a check's cost for each of its periods. With the check, other calls may have
 // spilled. So any limit of its chain can differ by the whole cost.
-func (d *draft) voidedCosts(chain durable.Chain, cost int64) (costs []voidedCost) {
+func (d *draft) voidedCosts(chain limiter.SpillChain, cost int64) (costs []voidedCost) {
 	for _, i := range chain {
 		r := &d.rows[i]
 		if r.state == rowDiscarded {

@@ -4,13 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // restartedAt returns the ledger of a cluster member that has loaded entries.
 func restartedAt(now int64, damaged bool, entries ...Entry) *Machine {
-	m := New(Options{Table: nodetable.New(limiter.TableOptions{}), Partitions: 1})
+	m := New(Options{Table: limiter.NewNodeTable(limiter.TableOptions{}), Partitions: 1})
 	for _, e := range entries {
 		m.Load(e)
 	}

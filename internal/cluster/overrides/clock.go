@@ -8,7 +8,7 @@ const minSleep = time.Second
 // clock is the replica's time. It is the monotonic clock, plus any sleep that the operating system reports.
 type clock struct {
 	started time.Time
-	// total is suspend.Total, and counted is what it returned when the clock last caught up with it.
+	// total is uptime.Suspended, and counted is what it returned when the clock last caught up with it.
 	total   func() time.Duration
 	counted time.Duration
 	// slept is how much of total has passed since started.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/suspend"
+	"github.com/murmurate/murmurate/internal/base/uptime"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/overrides/replica"
 	"github.com/murmurate/murmurate/internal/resources"
@@ -134,7 +134,7 @@ func New(o Options) *Overrides {
 	process := rand.Uint64() //nolint:gosec // it must be unique, not secret
 	m := &Overrides{
 		o:          o,
-		clock:      newClock(suspend.Total),
+		clock:      newClock(uptime.Suspended),
 		closing:    make(chan struct{}),
 		replica:    replica.New(replica.Config{Node: o.Node, Process: process, Stored: o.Store != nil, Confined: o.Confined}),
 		dirty:      make(chan struct{}, 1),

@@ -1,9 +1,9 @@
 package reconcile
 
-import "github.com/murmurate/murmurate/internal/limits/batchnumber"
+import "github.com/murmurate/murmurate/limiter"
 
 // SequenceCalls is the number of calls that one batch can have under one sequence ID.
-const SequenceCalls = batchnumber.Places
+const SequenceCalls = limiter.BatchPlaces
 
 // Sequence identifies calls of one partition whose batches must be charged in order. A sequence with
 // an unanswered call must not join a new batch, or the owner would take that call for a repeat.
@@ -32,12 +32,12 @@ func (n *Numbers) NewBatch() Batch {
 }
 
 // Next returns the number of another call of seq.
-func (b Batch) Next(seq Sequence) batchnumber.Number {
+func (b Batch) Next(seq Sequence) limiter.BatchNumber {
 	earlier := b.numbered[seq]
 	b.numbered[seq]++
 
 	// When the places of a sequence ID are used up, the batch goes on under another ID.
 	filledIDs := earlier / SequenceCalls
 	id := (filledIDs << sequenceBits) | uint64(seq)
-	return batchnumber.Number{Sequence: b.sender ^ id, Batch: b.serial, Place: earlier % SequenceCalls}
+	return limiter.BatchNumber{Sequence: b.sender ^ id, Batch: b.serial, Place: earlier % SequenceCalls}
 }

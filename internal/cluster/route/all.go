@@ -7,7 +7,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -73,7 +72,7 @@ func (r *Router) DoAllBy(ctx context.Context, deadline time.Time, asks []Ask, in
 		}
 	}
 
-	if !ops.Of(t.op).Charges {
+	if !t.op.Properties().Charges {
 		enforced, shadow := t.untaken()
 		t.decideEach(append(enforced, shadow...), t.op, t.deadline)
 		return
@@ -243,7 +242,7 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 		// A call needs no goroutine if no other follows it, or if it will not wait. One that occupies
 		// slots waits for the standby even if it is local.
 		isLast := i == len(asks)-1
-		if isLast || (t.router.immediate(a.Call) && !ops.Of(op).Occupies) {
+		if isLast || (t.router.immediate(a.Call) && !op.Properties().Occupies) {
 			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
 			continue
 		}

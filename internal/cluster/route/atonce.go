@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -164,7 +163,7 @@ func (t *transaction) takeBack(taken []*Ask) {
 	for i, a := range taken {
 		if err := jobs[i].Err; err != nil {
 			// The reply can arrive after the caller has reused the ask's memory, so this needs copies.
-			r.undoUnlessRefunded(latereply.Clone(a.Call), slices.Clone(a.Results), t.began, err)
+			r.undoUnlessRefunded(limiter.CloneCall(a.Call), slices.Clone(a.Results), t.began, err)
 			a.Err = err
 			t.unanswered = append(t.unanswered, a)
 			continue
@@ -200,7 +199,7 @@ func (t *transaction) refundOf(a *Ask) *limiter.Call {
 // applied the refund, it undoes the charge in the background. While that is uncertain it does nothing,
 // because a second refund would give away units.
 func (r *Router) undoUnlessRefunded(charge *limiter.Call, results []limiter.Result, asked limiter.Instant, err error) {
-	if late, unanswered := errors.AsType[*latereply.Error](err); unanswered {
+	if late, unanswered := errors.AsType[*limiter.LateReplyError](err); unanswered {
 		late.OnFinish(func() {
 			if late.Refused {
 				r.Undo(charge, results, asked)

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/overload/admission"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -24,7 +22,7 @@ func (r *Router) TimeForCall(ctx context.Context) time.Duration {
 
 // withinCallersTimeout shortens a call's time so that a remote caller gets the answer before it gives up.
 func withinCallersTimeout(ctx context.Context, d time.Duration) time.Duration {
-	if timeout, stated := ctx.Value(admission.CallerTimeout{}).(time.Duration); stated {
+	if timeout, stated := ctx.Value(overload.CallerTimeout{}).(time.Duration); stated {
 		return min(d, timeout/3) // the queue may have taken half, and the answer needs time too
 	}
 	return d
@@ -48,18 +46,18 @@ func withinContext(ctx context.Context, t time.Time) time.Time {
 }
 
 // Priority returns what matters most to a caller, if its call is late.
-func (r *Router) Priority(ctx context.Context) load.Priority {
-	priority := load.PriorityOf(ctx)
+func (r *Router) Priority(ctx context.Context) overload.Priority {
+	priority := overload.PriorityOf(ctx)
 	if r.fixedDeadline {
-		return max(priority, load.Prompt)
+		return max(priority, overload.Prompt)
 	}
 	return priority
 }
 
 // overtimeEnd returns until when a call may wait for an owner that is only slow. It counts from the
 // deadline, so the steps of one request share their overtime too.
-func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, kind load.Kind) time.Time {
-	longest := load.Check{Priority: r.Priority(ctx), Kind: kind}.Overtime()
+func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, kind overload.Kind) time.Time {
+	longest := overload.Check{Priority: r.Priority(ctx), Kind: kind}.Overtime()
 	if longest == 0 {
 		return deadline
 	}
@@ -73,27 +71,27 @@ func (r *Router) overtimeEnd(ctx context.Context, deadline time.Time, kind load.
 	return end
 }
 
-// kindOf returns what sort of call [load.Judge] takes call for.
-func kindOf(call *limiter.Call) load.Kind {
+// kindOf returns what sort of call [overload.Judge] takes call for.
+func kindOf(call *limiter.Call) overload.Kind {
 	switch {
 	case call.Purpose != limiter.ForCheck:
-		return load.Background
+		return overload.Background
 	case !clustertypes.Durable(call):
-		return load.Ordinary
+		return overload.Ordinary
 	case !call.Unpooled:
-		return load.DurableOrShare
+		return overload.DurableOrShare
 	case isJoined(call):
-		return load.Joined
+		return overload.Joined
 	default:
-		return load.Durable
+		return overload.Durable
 	}
 }
 
 // localDeadline is like callDeadline for a call that waits for this node's disk or standby. A
-// latereply.OwnDeadline in ctx replaces the deadline of ctx.
+// limiter.OwnDeadline in ctx replaces the deadline of ctx.
 func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Time {
 	now := r.clock.Now().Mono
-	end, replaced := ctx.Value(latereply.OwnDeadline{}).(time.Time)
+	end, replaced := ctx.Value(limiter.OwnDeadline{}).(time.Time)
 	if !replaced {
 		return r.callDeadline(ctx, deadline, now)
 	}

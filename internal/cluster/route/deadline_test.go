@@ -9,17 +9,15 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/overload/admission"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-type fixedLoad load.Load
+type fixedLoad overload.Load
 
-func (l fixedLoad) Load() load.Load           { return load.Load(l) }
-func (l fixedLoad) Refresh() load.Load        { return load.Load(l) }
+func (l fixedLoad) Load() overload.Load       { return overload.Load(l) }
+func (l fixedLoad) Refresh() overload.Load    { return overload.Load(l) }
 func (fixedLoad) NotePeerDelay(time.Duration) {}
 
 func TestWaitForASlowOwner(t *testing.T) {
@@ -27,11 +25,11 @@ func TestWaitForASlowOwner(t *testing.T) {
 	const ms, late, never = time.Millisecond, 3 * time.Second, time.Minute
 	// On a node with CPU to spare, the pauses between polls double until they reach maxPause.
 	const pollAfter200ms = (1+2+4+8)*ms + 19*maxPause
-	busy := fixedLoad{Delay: load.MinDelay}
+	busy := fixedLoad{Delay: overload.MinDelay}
 	for name, row := range map[string]struct {
 		load                                  fixedLoad
 		fixed                                 bool
-		priority                              load.Priority
+		priority                              overload.Priority
 		alive, answers, timeout, contextLasts time.Duration
 		took                                  time.Duration
 	}{
@@ -40,13 +38,13 @@ func TestWaitForASlowOwner(t *testing.T) {
 		"the wait is bounded":         {alive: never, answers: never, took: timing.Deadline + timing.Overtime},
 		"and longer on a busy node":   {load: busy, alive: never, answers: never, took: timing.BusyDeadline + timing.Overtime},
 		"the user has set a deadline": {load: busy, alive: never, answers: late, fixed: true, took: timing.Deadline},
-		"the caller prefers a share":  {alive: never, answers: late, priority: load.Prompt, took: timing.Deadline},
+		"the caller prefers a share":  {alive: never, answers: late, priority: overload.Prompt, took: timing.Deadline},
 		"the caller has little time":  {load: busy, alive: never, answers: late, timeout: time.Second, took: timing.Deadline},
 		"the caller has more time":    {alive: never, answers: late, timeout: 3 * time.Second, took: time.Second},
 		"the context ends":            {alive: never, answers: late, contextLasts: time.Second, took: time.Second},
 		"the owner is silent":         {load: busy, alive: 200 * ms, answers: late, took: 200 * ms},
 		"it falls silent in overtime": {load: busy, alive: 2500 * ms, answers: late, took: 2500 * ms},
-		"silence has filled a window": {load: fixedLoad{Queue: load.ForOwners}, alive: 200 * ms, answers: late, took: pollAfter200ms},
+		"silence has filled a window": {load: fixedLoad{Queue: overload.ForOwners}, alive: 200 * ms, answers: late, took: pollAfter200ms},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,10 +52,10 @@ func TestWaitForASlowOwner(t *testing.T) {
 				f.router.deadline = timing.Deadline
 				f.router.fixedDeadline = row.fixed
 				f.router.meter = row.load
-				ctx, cancel := context.WithTimeout(load.WithPriority(t.Context(), row.priority), cmp.Or(row.contextLasts, never))
+				ctx, cancel := context.WithTimeout(overload.WithPriority(t.Context(), row.priority), cmp.Or(row.contextLasts, never))
 				defer cancel()
 				if row.timeout != 0 {
-					ctx = context.WithValue(ctx, admission.CallerTimeout{}, row.timeout)
+					ctx = context.WithValue(ctx, overload.CallerTimeout{}, row.timeout)
 				}
 
 				began := time.Now()
@@ -67,7 +65,7 @@ func TestWaitForASlowOwner(t *testing.T) {
 				if answered := row.took == row.answers; (err == nil) != answered || took != row.took {
 					t.Errorf("%v after %v; want success=%t after %v", err, took, answered, row.took)
 				}
-				if live := row.alive == never; err != nil && (clustertypes.OwnerAfter(err) == load.Live) != live {
+				if live := row.alive == never; err != nil && (clustertypes.OwnerAfter(err) == overload.Live) != live {
 					t.Errorf("got %v, but the owner is live: %t", err, live)
 				}
 			})
@@ -78,7 +76,7 @@ func TestWaitForASlowOwner(t *testing.T) {
 func TestOvertimeOfEachKindOfCall(t *testing.T) {
 	t.Parallel()
 	quota := []limiter.Charge{{Limit: &limiter.Limit{Durable: true}}}
-	joined := &durable.Stamp{Intent: durable.Intent{Calls: "others"}}
+	joined := &limiter.Stamp{Intent: limiter.Intent{Calls: "others"}}
 	for name, row := range map[string]struct {
 		call limiter.Call
 		want time.Duration
@@ -89,7 +87,7 @@ func TestOvertimeOfEachKindOfCall(t *testing.T) {
 		"a quota that uses a share": {limiter.Call{Charges: quota}, 0},
 		"one of several quotas":     {limiter.Call{Charges: quota, Unpooled: true, Stamp: joined}, 0},
 	} {
-		if got := (load.Check{Kind: kindOf(&row.call)}).Overtime(); got != row.want {
+		if got := (overload.Check{Kind: kindOf(&row.call)}).Overtime(); got != row.want {
 			t.Errorf("%s: got %v, want %v", name, got, row.want)
 		}
 	}
@@ -97,15 +95,15 @@ func TestOvertimeOfEachKindOfCall(t *testing.T) {
 
 func TestExtraTimeForTheStandby(t *testing.T) {
 	t.Parallel()
-	flooded := load.Load{Queue: load.ForCPU}
+	flooded := overload.Load{Queue: overload.ForCPU}
 	for name, row := range map[string]struct {
-		load             load.Load
+		load             overload.Load
 		fixed            bool
 		callerHas, extra time.Duration
 	}{
 		"flooded":                     {load: flooded, callerHas: time.Minute, extra: timing.ReplicaWait},
 		"idle":                        {callerHas: time.Minute},
-		"the standby may be busy":     {load: load.Load{PeerDelay: load.MinDelay}, callerHas: time.Minute, extra: timing.Overtime},
+		"the standby may be busy":     {load: overload.Load{PeerDelay: overload.MinDelay}, callerHas: time.Minute, extra: timing.Overtime},
 		"the user has set a deadline": {load: flooded, fixed: true, callerHas: time.Minute},
 		"the caller has little time":  {load: flooded, callerHas: time.Millisecond, extra: time.Millisecond},
 	} {
@@ -131,7 +129,7 @@ func (p *hungPeer) Answered(within time.Duration) bool { return time.Since(p.sin
 
 func TestBusyNodesWaitForTheTakeoverOfAHungOwner(t *testing.T) {
 	t.Parallel()
-	busy := fixedLoad{Delay: load.MinDelay}
+	busy := fixedLoad{Delay: overload.MinDelay}
 	for name, row := range map[string]struct {
 		load     fixedLoad
 		hungFor  time.Duration

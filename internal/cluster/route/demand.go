@@ -1,14 +1,14 @@
 package route
 
 import (
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
 // AddCall adds a call for subject to demand, unless this node can decide it without waiting. stored says
 // whether the owner must have it on its disk or standby before it answers.
-func (r *Router) AddCall(demand *admission.Demand, subject limiter.Subject, stored bool) {
+func (r *Router) AddCall(demand *overload.Demand, subject limiter.Subject, stored bool) {
 	if !stored && r.local.Has(subject) {
 		return
 	}

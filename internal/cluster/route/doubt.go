@@ -5,15 +5,12 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // isUnanswered reports whether an attempt has no reply yet, but may still get one.
 func isUnanswered(err error) bool {
-	_, is := errors.AsType[*latereply.Error](err)
+	_, is := errors.AsType[*limiter.LateReplyError](err)
 	return is
 }
 
@@ -38,11 +35,11 @@ func leavesDoubt(err error) bool {
 
 // noteFailure records the latest attempt if it may have been applied.
 func (rt *retrier) noteFailure(err error) {
-	late, unanswered := errors.AsType[*latereply.Error](err)
+	late, unanswered := errors.AsType[*limiter.LateReplyError](err)
 	switch {
 	case unanswered && rt.lateAt(rt.to) < 0:
 		// try returns the same error each time it polls an attempt, which is recorded only once.
-		rt.late = append(rt.late, attempt{member: rt.to, Error: late})
+		rt.late = append(rt.late, attempt{member: rt.to, LateReplyError: late})
 	case !unanswered && leavesDoubt(err):
 		rt.doubts++
 		if rt.doubt == nil {
@@ -77,7 +74,7 @@ func (rt *retrier) undoAttempts(err error) {
 	case isJoined(call):
 		// A void would take back the whole request, so the transaction decides; see endJoint.
 		call.Stamp.InDoubt = true
-	case ops.Of(call.Op).Charges && !admitted:
+	case call.Op.Properties().Charges && !admitted:
 		rt.router.voidCharge(call)
 	case err != nil:
 		// Other writes, such as settlements, are not taken back. A slot may be reused only once the
@@ -97,15 +94,15 @@ func (rt *retrier) explainDoubt(err error) error {
 		// An owner's answer, such as limiter.ErrFull, matters to the failure mode and is kept.
 	case len(rt.late) > 0:
 		oldest := rt.late[0]
-		err = rt.router.unreachable(oldest.member, oldest.Error)
+		err = rt.router.unreachable(oldest.member, oldest.LateReplyError)
 	default:
 		err = rt.doubt
 	}
 	err = rt.explainLateness(err)
 
 	call := rt.job.Call
-	if call.Stamp != nil && ops.Of(call.Op).Writes {
-		return durable.MaybeApplied(err)
+	if call.Stamp != nil && call.Op.Properties().Writes {
+		return limiter.MaybeApplied(err)
 	}
 	return err
 }
@@ -145,7 +142,7 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		return
 	}
 
-	call = latereply.Clone(call) // the caller reuses its memory before the reply arrives
+	call = limiter.CloneCall(call) // the caller reuses its memory before the reply arrives
 	late.OnFinish(func() {
 		if late.Results == nil {
 			return

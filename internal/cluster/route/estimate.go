@@ -7,10 +7,9 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // A share that starts full would admit a key that is used up. So when an owner does not
@@ -80,7 +79,7 @@ func (r *Router) avoidPool(call *limiter.Call, now int64) bool {
 // peekOf returns the call that reads a replica's copy of call's counters.
 func peekOf(call *limiter.Call) *limiter.Call {
 	if call.Op == limiter.Update {
-		get := countercall.Get(call.Subject, limiter.ForEstimate)
+		get := limiter.NewGet(call.Subject, limiter.ForEstimate)
 		get.Charges = call.Charges[:1] // the share keeps the answer in the room of their group
 		return get
 	}
@@ -154,7 +153,7 @@ func (rt *retrier) prepareFallback(err error) {
 	if !errors.Is(err, clustertypes.ErrUnreachable) || !rt.acceptsShare {
 		return
 	}
-	if rt.judge(load.OutOfTime) == load.Refuse {
+	if rt.judge(overload.OutOfTime) == overload.Refuse {
 		return // the owner is only slow, so the call is refused and no share decides it
 	}
 	r := rt.router
@@ -167,7 +166,7 @@ func (rt *retrier) prepareFallback(err error) {
 // hedging reports whether a member has missed a deadline within hedgeFor of now
 // (Instant.Mono). A flooded node does not hedge, because that doubles its late calls.
 func (r *Router) hedging(now int64) bool {
-	return now < r.hedgeUntil.Load() && r.meter.Load().Queue != load.ForCPU
+	return now < r.hedgeUntil.Load() && r.meter.Load().Queue != overload.ForCPU
 }
 
 // hedge consults the standbys of calls when half of their time has passed, because

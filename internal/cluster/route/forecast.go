@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/tentativeroom"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -58,7 +57,7 @@ func hasHeadroom(c *limiter.Charge, remaining int64) bool {
 	if c.Limit.Algorithm == limiter.Concurrency {
 		cost = min(cost, 1)
 	}
-	return c.Limit.Soft || tentativeroom.Enough(remaining, c.Limit.Capacity(), cost)
+	return c.Limit.Soft || limiter.HasTentativeRoom(remaining, c.Limit.Capacity(), cost)
 }
 
 // learn records the answer to an ask.

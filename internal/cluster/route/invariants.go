@@ -1,7 +1,6 @@
 package route
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/invariants"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -17,7 +16,7 @@ func (t *transaction) checkInvariants() {
 }
 
 func (j *joint) checkInvariants() {
-	if j.intent == (durable.Intent{}) {
+	if j.intent == (limiter.Intent{}) {
 		invariants.Check(len(j.asks) == 0, "joint: there are no asks without an intent")
 		return
 	}

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -25,7 +23,7 @@ import (
 //   - Once an owner may have the intent, a ticket's slot is reused only if the request was admitted.
 type joint struct {
 	asks   []*Ask
-	intent durable.Intent
+	intent limiter.Intent
 	// exposed is set once an owner may have stored the intent.
 	exposed bool
 }
@@ -33,7 +31,7 @@ type joint struct {
 // isJoined reports whether call has an intent. If so, only the outcome of the whole request determines
 // whether its ticket is returned or voided.
 func isJoined(call *limiter.Call) bool {
-	return call.Stamp != nil && call.Stamp.Intent != durable.Intent{}
+	return call.Stamp != nil && call.Stamp.Intent != limiter.Intent{}
 }
 
 // join gives the durable asks in order a common intent, if there are several. It runs when all asks but
@@ -62,19 +60,19 @@ func (t *transaction) join(order []*Ask) {
 
 	wallDeadline := t.router.clock.Now().Wall + int64(time.Until(t.deadline))
 	intent := t.router.newIntent(calls, wallDeadline)
-	if intent == (durable.Intent{}) {
+	if intent == (limiter.Intent{}) {
 		return // the calls cannot be stored, so they are charged without an intent
 	}
 	t.joint = joint{asks: asks, intent: intent}
 
 	// The last ask is charged first, and only its owner needs the list of calls. If that charge fails,
 	// noteAttempt gives the list to the others.
-	t.joint.stamp(durable.Intent{DueAt: intent.DueAt})
+	t.joint.stamp(limiter.Intent{DueAt: intent.DueAt})
 	calls[len(calls)-1].Stamp.Intent = intent
 }
 
 // stamp sets the intent that each ask carries.
-func (j *joint) stamp(in durable.Intent) {
+func (j *joint) stamp(in limiter.Intent) {
 	for _, a := range j.asks {
 		a.Call.Stamp.Intent = in
 	}
@@ -82,7 +80,7 @@ func (j *joint) stamp(in durable.Intent) {
 
 // noteAttempt records whether the owner of a, which has just been routed, may have stored the intent.
 func (j *joint) noteAttempt(a *Ask) {
-	if !isJoined(a.Call) || !ops.Of(a.Call.Op).Charges {
+	if !isJoined(a.Call) || !a.Call.Op.Properties().Charges {
 		return
 	}
 	if a.Call.Stamp.InDoubt || (a.Err == nil && mayBeCharged(a.Call, a.Results)) {
@@ -100,7 +98,7 @@ func (j *joint) finishSending() {
 	if j.exposed {
 		j.stamp(j.intent)
 	} else {
-		j.stamp(durable.Intent{})
+		j.stamp(limiter.Intent{})
 	}
 }
 
@@ -113,7 +111,7 @@ func (t *transaction) endJoint(admitted bool) {
 	}
 	for _, a := range t.joint.asks {
 		switch call := a.Call; {
-		case call.Stamp.Ticket == durable.Ticket{}:
+		case call.Stamp.Ticket == limiter.Ticket{}:
 			// It is voided already.
 		case !admitted:
 			t.router.voidCharge(call)
@@ -122,7 +120,7 @@ func (t *transaction) endJoint(admitted bool) {
 		case a.Results[0].Source == limiter.SourceShare:
 			discardTicket(call) // the share has stored its void
 		default:
-			call.Stamp.Intent = durable.Intent{} // it has failed open, and the other asks stay charged
+			call.Stamp.Intent = limiter.Intent{} // it has failed open, and the other asks stay charged
 			t.router.voidCharge(call)
 		}
 	}

@@ -5,16 +5,16 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
-// The retrier collects the facts about a late call, and [load.Judge] decides whether it goes on.
+// The retrier collects the facts about a late call, and [overload.Judge] decides whether it goes on.
 
-// Meter is the part of a [load.Meter] that a Router uses.
+// Meter is the part of a [overload.Meter] that a Router uses.
 type Meter interface {
-	Load() load.Load
-	Refresh() load.Load
+	Load() overload.Load
+	Refresh() overload.Load
 	NotePeerDelay(time.Duration)
 }
 
@@ -22,16 +22,16 @@ type Meter interface {
 func (rt *retrier) mayWait(err error, expected bool) bool {
 	rt.owner = rt.classifyOwner(err, expected)
 	stage := rt.stage()
-	if rt.judge(stage) != load.Wait {
+	if rt.judge(stage) != overload.Wait {
 		return false
 	}
-	rt.hadOvertime = stage == load.InOvertime
+	rt.hadOvertime = stage == overload.InOvertime
 	return true
 }
 
 // classifyOwner returns what is known about the owner after the latest attempt has failed with err.
 // expected says whether another attempt may succeed.
-func (rt *retrier) classifyOwner(err error, expected bool) load.Owner {
+func (rt *retrier) classifyOwner(err error, expected bool) overload.Owner {
 	v := rt.router.view()
 	within := rt.load.LiveWithin()
 	switch {
@@ -42,33 +42,33 @@ func (rt *retrier) classifyOwner(err error, expected bool) load.Owner {
 	case clustertypes.IsElsewhere(err):
 		// No member decides the key at the moment. If none has failed, they are only slow to agree.
 		if v.AllAnswered(within) {
-			return load.Live
+			return overload.Live
 		}
 	case v.Answered(rt.to, within):
-		return load.Live
+		return overload.Live
 	}
-	return load.Expected
+	return overload.Expected
 }
 
 // judge returns what becomes of the call if it is at that stage.
-func (rt *retrier) judge(stage load.Stage) load.Action {
-	check := load.Check{Owner: rt.owner, Stage: stage, Priority: rt.router.Priority(rt.ctx), Kind: rt.kind}
-	action, _ := load.Judge(rt.load, check)
+func (rt *retrier) judge(stage overload.Stage) overload.Action {
+	check := overload.Check{Owner: rt.owner, Stage: stage, Priority: rt.router.Priority(rt.ctx), Kind: rt.kind}
+	action, _ := overload.Judge(rt.load, check)
 	return action
 }
 
 // stage returns how much of its time the call has used.
-func (rt *retrier) stage() load.Stage {
+func (rt *retrier) stage() overload.Stage {
 	now := time.Now()
 	switch {
 	case rt.ctx.Err() != nil:
-		return load.OutOfTime
+		return overload.OutOfTime
 	case now.Before(rt.deadline):
-		return load.BeforeDeadline
+		return overload.BeforeDeadline
 	case now.Before(rt.overtimeEnd):
-		return load.InOvertime
+		return overload.InOvertime
 	default:
-		return load.OutOfTime
+		return overload.OutOfTime
 	}
 }
 
@@ -83,7 +83,7 @@ func (rt *retrier) stageEnd() time.Time {
 // noteLateReply follows a reply from a member that had seemed silent. A node in the client role gets no
 // heartbeats, so only such replies tell it that the owners are busy.
 func (rt *retrier) noteLateReply() {
-	const assumedDelay = 2 * load.MinDelay // a call and its reply wait twice, and silence takes 300 ms to show
+	const assumedDelay = 2 * overload.MinDelay // a call and its reply wait twice, and silence takes 300 ms to show
 	if r := rt.router; r.view().Role == clustertypes.RoleClient {
 		r.meter.NotePeerDelay(assumedDelay)
 	}
@@ -107,7 +107,7 @@ func (rt *retrier) replicaDeadline() time.Time {
 
 // explainLateness marks the final error of a call whose owner is live.
 func (rt *retrier) explainLateness(err error) error {
-	if rt.owner == load.Live && errors.Is(err, clustertypes.ErrUnreachable) {
+	if rt.owner == overload.Live && errors.Is(err, clustertypes.ErrUnreachable) {
 		return &clustertypes.LateError{Err: err}
 	}
 	return err

@@ -10,7 +10,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -46,7 +45,7 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 	for _, self := range ids {
 		m.nodes[self] = &meshNode{
 			fixture: &fixture{t: t, observed: map[Forwarded]int{}},
-			table:   nodetable.New(limiter.TableOptions{Partitions: ring.Partitions}),
+			table:   limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions}),
 		}
 	}
 	for self, n := range m.nodes {

@@ -9,8 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -45,14 +44,14 @@ type retrier struct {
 	// tell that, because avoidPool sets it too.
 	acceptsShare bool
 	// kind is that of the call as it was made, before avoidPool has changed it.
-	kind load.Kind
+	kind overload.Kind
 	// overtimeEnd is until when the call may wait for an owner that is only slow. It is not before deadline.
 	overtimeEnd time.Time
 	// hadOvertime is set once the call has gone on waiting after its deadline.
 	hadOvertime bool
 	// load and owner are what was known after the latest attempt.
-	load  load.Load
-	owner load.Owner
+	load  overload.Load
+	owner overload.Owner
 	// to is the member that was tried last.
 	to string
 	// decider is the member that the Locator named last. After a redirect it can differ from to.
@@ -70,7 +69,7 @@ type retrier struct {
 // attempt is a call that a member has not answered.
 type attempt struct {
 	member string
-	*latereply.Error
+	*limiter.LateReplyError
 }
 
 // retry continues j after an attempt at the member to has ended with j.Err, which may be nil.
@@ -135,7 +134,7 @@ func (rt *retrier) run(err error) error {
 		case call.Op == limiter.Execute:
 			next, expected = rt.nextForProgram(err, asked)
 		case advice.kind == cannotDecide:
-			rt.owner = load.Gone
+			rt.owner = overload.Gone
 			return rt.decideFromShare(err)
 		default:
 			next, expected = rt.nextMember(err)
@@ -248,7 +247,7 @@ func (rt *retrier) lateAt(member string) int {
 // finished.
 func (rt *retrier) lateOutcome(i int) error {
 	late := rt.late[i]
-	var err error = late.Error
+	var err error = late.LateReplyError
 	if isClosed(late.Done) {
 		rt.late = slices.Delete(rt.late, i, i+1)
 		switch {

@@ -9,8 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -25,7 +24,7 @@ type silentPeer struct {
 func newSilentPeer(aliveFor, answerAfter time.Duration) *silentPeer {
 	p := &silentPeer{aliveUntil: time.Now().Add(aliveFor)}
 	p.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-		late := &latereply.Error{Cause: latereply.ErrSilent, Done: make(chan struct{})}
+		late := &limiter.LateReplyError{Cause: limiter.ErrPeerSilent, Done: make(chan struct{})}
 		time.AfterFunc(answerAfter, func() {
 			late.Finish([]limiter.Result{{Allowed: true, ResetAfter: time.Hour}}, false)
 		})
@@ -116,7 +115,7 @@ func TestAFailureSaysWhetherTheOwnerWasDown(t *testing.T) {
 
 			call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
 			err := f.router.Do(t.Context(), call, results)
-			down := clustertypes.OwnerAfter(err) == load.Gone
+			down := clustertypes.OwnerAfter(err) == overload.Gone
 			if !errors.Is(err, clustertypes.ErrUnreachable) || down != row.down {
 				t.Errorf("%s: got %v with down=%t; want a failure with %t", name, err, down, row.down)
 			}
@@ -131,7 +130,7 @@ func TestLateChargeIsRefundedSynchronously(t *testing.T) {
 	for name, early := range map[string]bool{"reply after Do": false, "reply during Do": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				late := &latereply.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
+				late := &limiter.LateReplyError{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
 				reply := func() { late.Finish([]limiter.Result{{Allowed: true, ResetAfter: time.Hour}}, false) }
 				b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
 					time.Sleep(time.Until(deadline))
@@ -178,7 +177,7 @@ func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
 		for _, replaced := range []bool{false, true} {
 			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Millisecond)
 			if replaced {
-				ctx = context.WithValue(ctx, latereply.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
+				ctx = context.WithValue(ctx, limiter.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
 			}
 			if err := f.router.Do(ctx, call, results); (err == nil) != replaced {
 				t.Errorf("with a later deadline for the disk: %t; got %v", replaced, err)
@@ -192,10 +191,10 @@ func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
 func TestShareHearsALateDenial(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var late *latereply.Error
+		var late *limiter.LateReplyError
 		b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
 			time.Sleep(time.Until(deadline))
-			late = &latereply.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
+			late = &limiter.LateReplyError{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
 			return late
 		}}
 		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")

@@ -10,9 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -70,7 +68,7 @@ type Options struct {
 	// request was denied. It must not block. It is required if calls have stamps.
 	Void func(*limiter.Call)
 	// NewIntent is intent.New. Without it, a crash can separate the durable calls of a transaction.
-	NewIntent func(calls []*limiter.Call, deadline int64) durable.Intent
+	NewIntent func(calls []*limiter.Call, deadline int64) limiter.Intent
 	// Clock is the clock that Local uses. Required.
 	Clock *clustertypes.Clock
 	// Hot is the hot-key cache, shared with Local. It may be nil.
@@ -98,7 +96,7 @@ type Router struct {
 	locator   Locator
 	share     Share
 	void      func(*limiter.Call)
-	newIntent func([]*limiter.Call, int64) durable.Intent
+	newIntent func([]*limiter.Call, int64) limiter.Intent
 	tickets   ticketPool
 	undecided undecided
 	forecast  *forecast
@@ -122,7 +120,7 @@ func New(o Options) *Router {
 		o.Observe = func(Forwarded) {}
 	}
 	if o.Meter == nil {
-		o.Meter = new(load.Meter)
+		o.Meter = new(overload.Meter)
 	}
 	if o.Void == nil {
 		o.Void = func(*limiter.Call) {}
@@ -238,7 +236,7 @@ var errTooLate = fmt.Errorf("%w: the deadline has passed", clustertypes.ErrNotKe
 // tooLateToStore reports whether a durable call is a check whose time is up. It would only be written
 // and rolled back. The transport drops forwarded calls in the same way.
 func tooLateToStore(call *limiter.Call, deadline time.Time) bool {
-	return ops.Of(call.Op).Asks && time.Until(deadline) <= 0 // time.Now would read the wall clock too
+	return call.Op.Properties().Asks && time.Until(deadline) <= 0 // time.Now would read the wall clock too
 }
 
 // decideLocally decides call on this node and waits until the decision is stored.

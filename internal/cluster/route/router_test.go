@@ -11,7 +11,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -32,8 +31,8 @@ func newFixture(t *testing.T, peers map[string]clustertypes.Peer, ids ...string)
 	var counting sync.Mutex
 	view := func() *clustertypes.View { return f.view }
 	f.view = clustertest.View(t, peers, ids...)
-	f.owner = &ringOwner{view: view, table: nodetable.New(limiter.TableOptions{}), clock: clock}
-	f.share = fallback.NewShare(nodetable.New(limiter.TableOptions{}), clock, view)
+	f.owner = &ringOwner{view: view, table: limiter.NewNodeTable(limiter.TableOptions{}), clock: clock}
+	f.share = fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{}), clock, view)
 	f.router = New(Options{
 		View: view, Local: f.owner, Locator: f.owner, Share: f.share, Clock: clock, Deadline: 50 * time.Millisecond,
 		Observe: func(o Forwarded) {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -45,7 +44,7 @@ func (rt *retrier) mayResend(v *clustertypes.View, err error) bool {
 	if !leavesDoubt(err) {
 		return false // a refusal is final
 	}
-	repeatable := ops.Of(call.Op).Repeatable
+	repeatable := call.Op.Properties().Repeatable
 	if isStamped(call) {
 		return (repeatable || hasTicket(call)) && rt.doubts <= maxResends
 	}

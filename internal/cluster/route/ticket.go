@@ -6,9 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -20,21 +17,21 @@ import (
 //   - The outcome is known and final. The ticket is returned, and its slot serves the next call.
 //   - The call is voided, or stays in doubt. The ticket is discarded, and its slot is never used again.
 
-// ticketPool holds the latest ticket of each free slot; see [durable.Ticket]. A slot is either in the
+// ticketPool holds the latest ticket of each free slot; see [limiter.Ticket]. A slot is either in the
 // pool or in one call, and its numbers only increase. The zero value is empty.
 type ticketPool struct {
 	mu   sync.Mutex
-	free [][]durable.Ticket // by partition; nil before the first durable call
+	free [][]limiter.Ticket // by partition; nil before the first durable call
 }
 
 // take returns an unused ticket. It prefers the slot that was used last, so that owners can forget
 // the slots of a past burst.
-func (p *ticketPool) take(partition int) durable.Ticket {
+func (p *ticketPool) take(partition int) limiter.Ticket {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	free := *p.freeLocked(partition)
 	if len(free) == 0 {
-		return durable.Ticket{Slot: token.RandomID[limiter.CallID]().Hi, Number: 1}
+		return limiter.Ticket{Slot: token.RandomID[limiter.CallID]().Hi, Number: 1}
 	}
 	ticket := free[len(free)-1]
 	p.free[partition] = free[:len(free)-1]
@@ -43,7 +40,7 @@ func (p *ticketPool) take(partition int) durable.Ticket {
 }
 
 // put frees the slot of ticket for the partition's next call.
-func (p *ticketPool) put(partition int, ticket durable.Ticket) {
+func (p *ticketPool) put(partition int, ticket limiter.Ticket) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	free := p.freeLocked(partition)
@@ -51,9 +48,9 @@ func (p *ticketPool) put(partition int, ticket durable.Ticket) {
 }
 
 // freeLocked returns the list of a partition's free slots.
-func (p *ticketPool) freeLocked(partition int) *[]durable.Ticket {
+func (p *ticketPool) freeLocked(partition int) *[]limiter.Ticket {
 	if p.free == nil {
-		p.free = make([][]durable.Ticket, ring.Partitions)
+		p.free = make([][]limiter.Ticket, ring.Partitions)
 	}
 	return &p.free[partition]
 }
@@ -67,14 +64,14 @@ func isStamped(call *limiter.Call) bool {
 // hasTicket reports whether call is a stamped write with a ticket. It is false while a transaction uses
 // the call for a step that writes nothing, even if the stamp still holds a ticket.
 func hasTicket(call *limiter.Call) bool {
-	return isStamped(call) && ops.Of(call.Op).Writes && call.Stamp.Ticket != durable.Ticket{}
+	return isStamped(call) && call.Op.Properties().Writes && call.Stamp.Ticket != limiter.Ticket{}
 }
 
 // IssueTicket gives call a ticket if it needs one and has none, and reports whether it did. The
 // router does this itself. A caller that may [Router.Undo] the call afterwards does it beforehand, and
 // must call [Router.ReturnTicket].
 func (r *Router) IssueTicket(call *limiter.Call) bool {
-	if !isStamped(call) || !ops.Of(call.Op).Writes || hasTicket(call) {
+	if !isStamped(call) || !call.Op.Properties().Writes || hasTicket(call) {
 		return false
 	}
 	call.Stamp.Ticket = r.tickets.take(ring.Partition(call.Subject.Point()))
@@ -83,14 +80,14 @@ func (r *Router) IssueTicket(call *limiter.Call) bool {
 
 // ReturnTicket makes the outcome of call final, so that it can no longer be undone.
 func (r *Router) ReturnTicket(call *limiter.Call) {
-	if isStamped(call) && call.Stamp.Ticket != (durable.Ticket{}) {
+	if isStamped(call) && call.Stamp.Ticket != (limiter.Ticket{}) {
 		r.tickets.put(ring.Partition(call.Subject.Point()), call.Stamp.Ticket)
 		discardTicket(call)
 	}
 }
 
 // discardTicket removes call's ticket without freeing its slot.
-func discardTicket(call *limiter.Call) { call.Stamp.Ticket = durable.Ticket{} }
+func discardTicket(call *limiter.Call) { call.Stamp.Ticket = limiter.Ticket{} }
 
 // voidCharge takes back, in the background, a charge that has a ticket. That works whether or not the
 // charge has reached an owner.
@@ -101,7 +98,7 @@ func (r *Router) voidCharge(call *limiter.Call) {
 
 // newVoid returns the call that takes back check. It shares no memory with check.
 func newVoid(check *limiter.Call) *limiter.Call {
-	return latereply.Clone(&limiter.Call{
+	return limiter.CloneCall(&limiter.Call{
 		Op:       limiter.Refund,
 		Subject:  check.Subject,
 		Charges:  check.Charges,

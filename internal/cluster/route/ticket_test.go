@@ -10,8 +10,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -31,7 +29,7 @@ func (o *scriptedOwner) fixture(t *testing.T) *fixture {
 		if len(o.seen) < len(o.answers) {
 			err = o.answers[len(o.seen)]
 		}
-		o.seen = append(o.seen, latereply.Clone(call))
+		o.seen = append(o.seen, limiter.CloneCall(call))
 		results[0] = limiter.Result{Allowed: err == nil, ResetAfter: time.Hour}
 		if errors.Is(err, errDeny) {
 			return nil
@@ -47,7 +45,7 @@ func (f *fixture) durableAsk(op limiter.Op) Ask {
 	call, results := clustertest.Take(clustertest.SubjectOf(f.t, f.view, "b"), clustertest.PerHour(1))
 	call.Op = op
 	call.Charges[0].Limit.Durable = true
-	call.Stamp = new(durable.Stamp)
+	call.Stamp = new(limiter.Stamp)
 	return Ask{Call: call, Results: results}
 }
 
@@ -89,7 +87,7 @@ func TestTicketedAttempts(t *testing.T) {
 		"lost, then denied":   {answers: []error{errLost, errDeny}, voids: 1},
 		"lost, then refused":  {answers: []error{errLost, clustertypes.ErrNotKept}, voids: 1, inDoubt: true},
 		"lost, then full":     {answers: []error{errLost, limiter.ErrFull}, voids: 1, inDoubt: true},
-		"silent":              {answers: []error{&latereply.Error{Cause: latereply.ErrSilent}}, voids: 1, inDoubt: true},
+		"silent":              {answers: []error{&limiter.LateReplyError{Cause: limiter.ErrPeerSilent}}, voids: 1, inDoubt: true},
 		"failing disk":        {answers: failing, voids: 1, inDoubt: true},
 		"failing reset":       {op: limiter.Reset, answers: failing, inDoubt: true},
 		"lost settlement":     {op: limiter.Settle, answers: []error{errLost, nil}, reuses: true},
@@ -109,7 +107,7 @@ func (test attemptCase) run(t *testing.T, do func(*fixture, Ask) error) {
 	if errors.Is(err, clustertypes.ErrMaybeApplied) != test.inDoubt || len(owner.seen) != len(test.answers) || len(owner.voids) != test.voids {
 		t.Fatalf("%d attempts and %d voids, with error %v", len(owner.seen), len(owner.voids), err)
 	}
-	first := durable.Ticket{Slot: owner.seen[0].Stamp.Ticket.Slot, Number: 1}
+	first := limiter.Ticket{Slot: owner.seen[0].Stamp.Ticket.Slot, Number: 1}
 	for _, call := range slices.Concat(owner.seen, owner.voids) {
 		if call.Stamp.Ticket != first {
 			t.Errorf("operation %d has ticket %v, want %v", call.Op, call.Stamp.Ticket, first)

@@ -9,28 +9,26 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // increment routes an addition of 1 to the member b, and returns its result.
-func (f *fixture) increment() (counter.Result, error) {
-	ops := []counter.Op{{Kind: counter.Add, Value: 1}}
-	call := countercall.New(limiter.OriginRedis, clustertest.SubjectOf(f.t, f.view, "b"), ops)
+func (f *fixture) increment() (keyspace.CounterResult, error) {
+	ops := []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 1}}
+	call := limiter.NewUpdate(limiter.OriginRedis, clustertest.SubjectOf(f.t, f.view, "b"), ops)
 	err := f.router.Do(f.t.Context(), &call, make([]limiter.Result, 1))
 	return ops[0].Result, err
 }
 
 func TestLateResultOfAnUpdate(t *testing.T) {
 	t.Parallel()
-	want := counter.Result{Applied: true, Existed: true, Before: 7, Value: 8, TTL: 60_000}
+	want := keyspace.CounterResult{Applied: true, Existed: true, Before: 7, Value: 8, TTL: 60_000}
 	for delay, inTime := range map[time.Duration]bool{10 * time.Millisecond: true, time.Second: false} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &silentPeer{aliveUntil: time.Now().Add(time.Minute)}
 			b.Answer = func(_ context.Context, _ time.Time, call *limiter.Call, _ []limiter.Result) error {
-				late := &latereply.Error{Cause: latereply.ErrSilent, Done: make(chan struct{}), Counter: slices.Clone(call.Counter)}
+				late := &limiter.LateReplyError{Cause: limiter.ErrPeerSilent, Done: make(chan struct{}), Counter: slices.Clone(call.Counter)}
 				time.AfterFunc(delay, func() {
 					late.Counter[0].Result = want
 					late.Finish([]limiter.Result{{Allowed: true}}, false)
@@ -58,7 +56,7 @@ func TestUpdateCountsOnFromTheHoldersCopy(t *testing.T) {
 			if call.Purpose != limiter.ForEstimate {
 				return &clustertypes.ElsewhereError{Holder: "b"}
 			}
-			call.Counter[0].Result = counter.Result{Applied: true, Existed: true, Before: 7, Value: 7, TTL: 60_000}
+			call.Counter[0].Result = keyspace.CounterResult{Applied: true, Existed: true, Before: 7, Value: 7, TTL: 60_000}
 			return nil
 		}}
 		f := newFixture(t, map[string]clustertypes.Peer{"b": b}, "a", "b")

@@ -4,15 +4,15 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
+	"github.com/murmurate/murmurate/policy"
 )
 
 func TestListenerLabelsAreBoundedAndOutlastReloads(t *testing.T) {
 	t.Parallel()
 	m := New(Options{Policies: []string{"api"}})
-	first := m.policies.find(listenerlabel.RedisCounter)
+	first := m.policies.find(policy.LabelRedisCounter)
 	for i := range 2 * maxListenerLabels {
-		name := listenerlabel.Envoy(strconv.Itoa(i))
+		name := policy.EnvoyLabel(strconv.Itoa(i))
 		want := name
 		if i >= maxListenerLabels-1 {
 			want = overflow
@@ -22,7 +22,7 @@ func TestListenerLabelsAreBoundedAndOutlastReloads(t *testing.T) {
 		}
 	}
 	m.SetPolicies("login")
-	if got := m.policies.find(listenerlabel.RedisCounter); got != first || got.name != listenerlabel.RedisCounter {
+	if got := m.policies.find(policy.LabelRedisCounter); got != first || got.name != policy.LabelRedisCounter {
 		t.Errorf("after a reload, Redis counts in new series named %s", got.name)
 	}
 	if got := m.policies.find("other:name").name; got != UnknownPolicy {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // Values of the policy label that name no configured policy.
@@ -81,7 +81,7 @@ func (p *policies) find(name string) *policySeries {
 	s := slots.get(name)
 	switch {
 	case s != nil:
-	case !listenerlabel.Is(name):
+	case !policy.IsListenerLabel(name):
 		s = slots.get(UnknownPolicy)
 	case p.listenerLabels.Load() < maxListenerLabels:
 		return p.addListenerLabel(name)
@@ -145,7 +145,7 @@ func (p *policies) setLocked(names []string) {
 	old := p.slots.Load().byName
 	next := map[string]*slot{InlinePolicy: old[InlinePolicy], UnknownPolicy: old[UnknownPolicy], overflow: old[overflow]}
 	for name, s := range old {
-		if listenerlabel.Is(name) {
+		if policy.IsListenerLabel(name) {
 			next[name] = s
 		}
 	}

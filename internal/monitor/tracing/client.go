@@ -17,7 +17,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/murmurate/murmurate/internal/web/waitheader"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 const (
@@ -146,7 +146,7 @@ func (c *client) post(ctx context.Context, body []byte) (partial partialSuccess,
 	err = fmt.Errorf("HTTP status %d", resp.StatusCode)
 	switch resp.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		wait, _ = waitheader.RetryAfter(resp.Header, time.Now()) // 0 if absent
+		wait, _ = httpsyntax.RetryAfter(resp.Header, time.Now()) // 0 if absent
 		return partial, wait, err
 	}
 	return partial, -1, err

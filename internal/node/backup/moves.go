@@ -2,24 +2,26 @@ package backup
 
 import (
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // moves says where counts go from one reset of their policy to another.
 type moves struct {
-	byScope map[durable.Scope]move
+	byScope map[limiter.CounterScope]move
 	// byTag is for counts without a scope: those of earlier releases, and those that are not durable.
 	byTag shifts
 }
 
 type move struct {
-	to durable.Scope
+	to limiter.CounterScope
 	// shift is XORed into the subject.
 	shift uint64
 }
 
-func newMoves() moves { return moves{byScope: make(map[durable.Scope]move), byTag: make(shifts)} }
+func newMoves() moves {
+	return moves{byScope: make(map[limiter.CounterScope]move), byTag: make(shifts)}
+}
 
 func (m moves) add(index *overrideindex.Index, policyName string, limits []backupfile.Limit, from, to overrideindex.Reset) {
 	shift := index.SaltOf(from) ^ index.SaltOf(to)
@@ -35,7 +37,7 @@ func (m moves) apply(c backupfile.Entry) (moved []backupfile.Entry) {
 		c.Extra = value.MovedTo(move.to, move.shift).Extra
 		return []backupfile.Entry{c}
 	}
-	if value.Scope() != (durable.Scope{}) {
+	if value.Scope() != (limiter.CounterScope{}) {
 		return nil
 	}
 	for _, shift := range m.byTag[c.ID.Tag] {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/delay"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -51,7 +51,7 @@ func (c *coordinator) retry(ctx context.Context, step func() error) error {
 		case c.permanent(err), time.Now().After(giveUp):
 			return err
 		}
-		if err := delay.Wait(ctx, retryPause); err != nil {
+		if err := sched.Wait(ctx, retryPause); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
-	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // restoreOverrides adds the overrides and policy resets that the cluster lacks.
@@ -93,7 +93,7 @@ func (r *restorer) missingOverrides() (records []overrides.Override) {
 		default:
 			records = append(records, overrides.Override{Subject: o.Subject, Value: o.Value, Expires: now.Add(time.Duration(o.Expires - wall))})
 		}
-		if _, err := set.Policy(policyName); err != nil && !policyset.IsInline(policyName) {
+		if _, err := set.Policy(policyName); err != nil && !policy.IsInline(policyName) {
 			unknown[policyName] = true
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
-	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -35,7 +35,7 @@ func (c *coordinator) backup(ctx context.Context, out io.Writer) (backupfile.Sum
 	}
 
 	// A receipt has its time in milliseconds. Each check so far must be earlier than the backup by that measure.
-	if err := delay.Wait(ctx, time.Millisecond); err != nil {
+	if err := sched.Wait(ctx, time.Millisecond); err != nil {
 		return backupfile.Summary{}, err
 	}
 	resets := c.node.Index.Resets()

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -268,5 +268,5 @@ func (d *Dir) saveCheckpoint(ctx context.Context) error {
 	if err := os.WriteFile(d.file(runningName), nil, 0o600); err != nil {
 		return err
 	}
-	return dirsync.Sync(os.Open, d.path)
+	return safefile.SyncDir(os.Open, d.path)
 }

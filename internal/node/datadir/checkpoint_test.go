@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // runFor keeps the checkpoint for the given time.

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/base/dirsync"
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 )
 
@@ -94,12 +93,12 @@ func (d *Dir) writeCheckpoint(ctx context.Context, name string, all iter.Seq[dri
 	if err := w.commit(); err != nil {
 		return err
 	}
-	return dirsync.Sync(os.Open, d.path)
+	return safefile.SyncDir(os.Open, d.path)
 }
 
 // syncDraft syncs what w has written so far, and fails if the disk has no room for more.
 func (d *Dir) syncDraft(w *snapshotWriter) error {
-	if err := filesync.Data(w.file.File); err != nil {
+	if err := safefile.SyncData(w.file.File); err != nil {
 		return err
 	}
 	if free, known := freeSpace(d.path); known && free < journalReserve {

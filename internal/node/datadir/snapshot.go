@@ -9,11 +9,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/dirsync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -87,7 +85,7 @@ func (d *Dir) claimSnapshot(path string) (*os.File, error) {
 	}
 	err = os.Rename(path, claimed)
 	if err == nil {
-		err = dirsync.Sync(os.Open, d.path)
+		err = safefile.SyncDir(os.Open, d.path)
 	}
 	d.setStale(err != nil)
 	switch {
@@ -254,7 +252,7 @@ func setBack(a limiter.Algorithm, life *time.Duration, wall *int64, back time.Du
 	switch {
 	case a.Windowed():
 		*wall -= int64(back - delay)
-	case !algos.Of(a).Fades:
+	case !a.Properties().Fades:
 		return
 	case delay < back && time.Duration(*wall-now) > delay:
 		// The period is unknown here, so the start cannot be aligned to it. A start
@@ -270,7 +268,7 @@ func sizeIfOver(room int, at limiter.Instant, partition int, state []byte) int {
 	if len(state) <= room { // no state takes more places than it has bytes
 		return 0
 	}
-	scratch := nodetable.New(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true})
+	scratch := limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true})
 	if scratch.Deposit(at, partition, state) != nil || scratch.Len() <= room {
 		return 0 // the real deposit reports an error
 	}
@@ -382,7 +380,7 @@ func (d *Dir) writeSnapshot(ctx context.Context) (err error) {
 	if err := w.commit(); err != nil {
 		return err
 	}
-	if err := dirsync.Sync(os.Open, d.path); err != nil {
+	if err := safefile.SyncDir(os.Open, d.path); err != nil {
 		return err
 	}
 	d.setStale(false)

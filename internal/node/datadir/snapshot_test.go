@@ -16,14 +16,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
-	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -59,7 +57,7 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 	if o.MaxKeys == 0 {
 		o.MaxKeys = 10_000
 	}
-	table := nodetable.New(o)
+	table := limiter.NewNodeTable(o)
 	_, err = r.StartLedger(ledger.Options{Table: table, Alone: true}, r.clock)
 	testkit.Must(t, err)
 	r.partitions = r.LoadSnapshot(table, o.MaxKeys, testIdentity)
@@ -249,7 +247,7 @@ func (o overwrite) Run(p *keyspace.Program, _ time.Duration) bool {
 // swapValues stores the values of three keys, and returns the former ones.
 func (r *run) swapValues(values overwrite) []keyspace.Value {
 	p := &keyspace.Program{Keys: []uint64{1, 2, 3}, Runner: values}
-	r.do(new(countercall.Execute(callOf(limiter.Peek, 1, bucket, 1).Subject.Lo, p)))
+	r.do(new(limiter.NewExecute(callOf(limiter.Peek, 1, bucket, 1).Subject.Lo, p)))
 	return p.Loaded
 }
 
@@ -463,7 +461,7 @@ func BenchmarkSnapshot(b *testing.B) {
 			runtime.GC()
 			runtime.ReadMemStats(&before)
 			b.StartTimer()
-			r.LoadSnapshot(nodetable.New(o), o.MaxKeys, testIdentity)
+			r.LoadSnapshot(limiter.NewNodeTable(o), o.MaxKeys, testIdentity)
 		}
 		runtime.GC()
 		runtime.ReadMemStats(&after)

@@ -10,7 +10,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/murmurate/murmurate/internal/base/atomicfile"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 )
 
 // A snapshot file is a header, one record for each partition that has any state, and
@@ -51,14 +51,14 @@ func newChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagno
 
 // snapshotWriter writes a snapshot file. After an error, every method returns it.
 type snapshotWriter struct {
-	file *atomicfile.File
+	file *safefile.File
 	buf  *bufio.Writer
 	sum  hash.Hash32
 }
 
 // createSnapshot begins a snapshot or a checkpoint, which appears at path when it is committed.
 func createSnapshot(path, magic string, h header) (*snapshotWriter, error) {
-	file, err := atomicfile.Create(path, path+draftSuffix)
+	file, err := safefile.Create(path, path+draftSuffix)
 	if err != nil {
 		return nil, err
 	}

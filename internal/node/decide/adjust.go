@@ -11,7 +11,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -81,7 +80,7 @@ func (form *adjusted) appliedUnits(p *part, i int) int64 {
 		return units
 	}
 
-	limits := durable.Chain{i}
+	limits := limiter.SpillChain{i}
 	for _, chain := range p.call.SpillChains() {
 		if slices.Contains(chain, i) {
 			limits = chain
@@ -102,12 +101,12 @@ func usedOf(l *limiter.Limit, r *limiter.Result) int64 { return l.Count - r.Rema
 
 // changeOf returns what a adds to each limit of target. If a gives separate costs for a limit and the one
 // that it spills to, changeOf removes that link from target.limits. The error is a policy.ErrInput.
-func (e *Engine) changeOf(a *policy.Adjustment, target *adjusted) (*durable.Adjustment, error) {
+func (e *Engine) changeOf(a *policy.Adjustment, target *adjusted) (*limiter.Adjustment, error) {
 	costs, err := e.policies().AdjustmentCosts(a, target.limits)
 	if err != nil {
 		return nil, err
 	}
-	change := &durable.Adjustment{Digest: digestOf(a), Guessed: target.guessed}
+	change := &limiter.Adjustment{Digest: digestOf(a), Guessed: target.guessed}
 	for i, cost := range costs {
 		if target.applied.Unlimited {
 			cost.Units = min(cost.Units, 0) // such a key is not counted, but may have earlier usage
@@ -133,7 +132,7 @@ func (e *Engine) changeOf(a *policy.Adjustment, target *adjusted) (*durable.Adju
 }
 
 // adjustmentPart returns the call that applies change to the given limits of l's key.
-func (e *Engine) adjustmentPart(a *policy.Adjustment, l *lookup, limits []limiter.Limit, change *durable.Adjustment) *part {
+func (e *Engine) adjustmentPart(a *policy.Adjustment, l *lookup, limits []limiter.Limit, change *limiter.Adjustment) *part {
 	inForce := *l.applied.Plan.Policy()
 	inForce.Limits = limits
 	inForce.Cooldown = policy.Cooldown{} // it would hide the usage in the results
@@ -173,7 +172,7 @@ func explainAdjustment(a *policy.Adjustment, err error) error {
 	switch {
 	case errors.Is(err, policy.ErrInput):
 		return err
-	case !errors.Is(err, durable.ErrMaybeApplied):
+	case !errors.Is(err, limiter.ErrMaybeApplied):
 		return fmt.Errorf("%w; this attempt changed no count", err)
 	case a.ID != "":
 		return fmt.Errorf("%w; repeat the adjustment with the same id, and it counts once", err)

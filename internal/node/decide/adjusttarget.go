@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -21,14 +20,14 @@ type adjusted struct {
 	lookup
 	// tiers has the limits of each tier that the key may be in. The first are those of the lookup.
 	tiers [][]limiter.Limit
-	// counters has the owner's answers by tag; see durable.Adjustment.Survey.
+	// counters has the owner's answers by tag; see limiter.Adjustment.Survey.
 	counters map[uint64]limiter.Result
 	// used has the usage of each quota and fixed window at the survey, by tag.
 	used map[uint64]int64
 	// repeated is set if the owner has said that it knows the adjustment's ID.
 	repeated bool
 
-	// limits are those to adjust, and guessed is as in durable.Adjustment.
+	// limits are those to adjust, and guessed is as in limiter.Adjustment.
 	limits  []limiter.Limit
 	guessed uint64
 }
@@ -147,7 +146,7 @@ func (e *Engine) survey(ctx context.Context, a *policy.Adjustment, form *adjuste
 	}
 
 	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
-		question := &durable.Adjustment{Survey: true, Units: make([]int64, len(chunk))}
+		question := &limiter.Adjustment{Survey: true, Units: make([]int64, len(chunk))}
 		p := e.adjustmentPart(a, &form.lookup, chunk, question)
 		if err := e.send(ctx, time.Time{}, p); err != nil {
 			return err
@@ -238,7 +237,7 @@ func (e *Engine) chooseLimits(t *policy.Target, form *adjusted) {
 		switch {
 		case !l.Durable || !uncertain:
 			// The configured count stays.
-		case lastCount != durable.UnknownCount:
+		case lastCount != limiter.UnknownCount:
 			if _, isShort := e.lastingCount(&form.applied, l); isShort {
 				lastCount = min(lastCount+form.applied.Raise(l.Name), limiter.MaxCount) // the period's count lacks it
 			}

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // Queue returns the queue in which checks wait before they start.
-func (e *Engine) Queue() *admission.Queue { return e.options.Queue }
+func (e *Engine) Queue() *overload.Queue { return e.options.Queue }
 
 // admit waits until c may start, and then sets c.permit. It reports false if c has given up.
 func (e *Engine) admit(ctx context.Context, c *check, r *policy.Request) bool {
@@ -23,13 +23,13 @@ func (e *Engine) admit(ctx context.Context, c *check, r *policy.Request) bool {
 		return true // these are remedies for a flood, and must work during one
 	}
 
-	demand := admission.Demand{Checks: 1}
+	demand := overload.Demand{Checks: 1}
 	e.addCalls(&demand, c, r)
 	if e.options.Queue.TryEnter(&demand, &c.permit) {
 		return true
 	}
 
-	permit, err := e.wait(ctx, demand, c.flow(), new(admission.Patience))
+	permit, err := e.wait(ctx, demand, c.flow(), new(overload.Patience))
 	if err != nil {
 		e.giveUp(c, r, err)
 		return false
@@ -38,18 +38,18 @@ func (e *Engine) admit(ctx context.Context, c *check, r *policy.Request) bool {
 	return true
 }
 
-// wait is [admission.Queue.Wait], and logs a refusal.
-func (e *Engine) wait(ctx context.Context, demand admission.Demand, f flow, patience *admission.Patience) (admission.Permit, error) {
+// wait is [overload.Queue.Wait], and logs a refusal.
+func (e *Engine) wait(ctx context.Context, demand overload.Demand, f flow, patience *overload.Patience) (overload.Permit, error) {
 	demand.Flow = f.id
 	permit, err := e.options.Queue.Wait(ctx, demand, patience)
-	if errors.Is(err, admission.ErrOverloaded) {
+	if errors.Is(err, overload.ErrOverloaded) {
 		e.warnings.overloaded(f.label)
 	}
 	return permit, err
 }
 
 // addCalls adds the calls that c will make to demand.
-func (e *Engine) addCalls(demand *admission.Demand, c *check, r *policy.Request) {
+func (e *Engine) addCalls(demand *overload.Demand, c *check, r *policy.Request) {
 	for i := range c.applied {
 		a := &c.applied[i]
 		if !isCounted(a) && !a.CooldownOnly {
@@ -82,7 +82,7 @@ func (c *check) flow() flow {
 // giveUp prepares c for being decided without other nodes, because its wait has ended with err. It takes
 // the place of resolveAtOwners.
 func (e *Engine) giveUp(c *check, r *policy.Request, err error) {
-	if errors.Is(err, admission.ErrSilent) {
+	if errors.Is(err, overload.ErrSilent) {
 		// With no time left the router sends nothing, and the usual failure modes decide.
 		c.deadline = noTimeLeft()
 		c.applied = withoutCovering(c.applied)
@@ -139,8 +139,8 @@ func unanswered(err error) bool {
 }
 
 // demand describes the checks of b, except for their flow.
-func (b *batch) demand(e *Engine) admission.Demand {
-	demand := admission.Demand{Checks: len(b.requests)}
+func (b *batch) demand(e *Engine) overload.Demand {
+	demand := overload.Demand{Checks: len(b.requests)}
 	for _, i := range b.valid {
 		e.addCalls(&demand, &b.checks[i], &b.requests[i])
 	}

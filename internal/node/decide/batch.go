@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/overload/admission"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -30,7 +29,7 @@ const (
 // CheckAllInto implements murmurate.Node.CheckAllInto.
 func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
 	outcomes := slices.Grow(old[:0], len(rs))[:len(rs)]
-	var patience admission.Patience
+	var patience overload.Patience
 	for from := 0; from < len(rs); from += chunkSize {
 		to := min(from+chunkSize, len(rs))
 		began := e.Stopwatch()
@@ -41,13 +40,13 @@ func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []po
 }
 
 // checkChunk decides at most chunkSize requests, and fills outcomes.
-func (e *Engine) checkChunk(ctx context.Context, patience *admission.Patience, rs []policy.Request, outcomes []policy.Outcome) {
+func (e *Engine) checkChunk(ctx context.Context, patience *overload.Patience, rs []policy.Request, outcomes []policy.Outcome) {
 	for i := range rs {
 		outcomes[i].Err = nil
 	}
 	b := e.newBatch(rs, outcomes)
 
-	var permit admission.Permit
+	var permit overload.Permit
 	defer permit.Release(true) // an observer may panic
 	var gaveUp error
 	demand := b.demand(e)
@@ -173,7 +172,7 @@ func (b *batch) withPriority(ctx context.Context) context.Context {
 	if slices.ContainsFunc(b.single, waits) || slices.ContainsFunc(b.multiple, waits) {
 		return ctx
 	}
-	return load.WithPriority(ctx, load.Prompt)
+	return overload.WithPriority(ctx, overload.Prompt)
 }
 
 // uniteSpellings is [Engine.uniteSpellings] for all checks at once.

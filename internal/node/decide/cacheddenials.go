@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -20,7 +19,7 @@ const minCacheFor = 100 * time.Millisecond
 // cacheFor returns the [policy.Decision.CacheFor] of the denial d.
 func (e *Engine) cacheFor(c *check, r *policy.Request, d *policy.Decision) time.Duration {
 	// The denial of nested middleware refunds what the enclosing one has charged.
-	isNested := charged.RecordOf(r.Attributes).IsNested()
+	isNested := policy.ChargeRecordOf(r.Attributes).IsNested()
 	if e.options.NoDeniedCache || isNested || r.Peek || r.Receipt || c.waiting != doesNotWait || !d.Source.ByOwner() {
 		return 0
 	}

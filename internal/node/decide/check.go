@@ -8,12 +8,9 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/invariants"
-	"github.com/murmurate/murmurate/internal/limits/properties/ops"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/receipt"
-	"github.com/murmurate/murmurate/internal/overload/admission"
-	"github.com/murmurate/murmurate/internal/overload/load"
-	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -82,7 +79,7 @@ func actionOf(r *policy.Request) action {
 
 // chargesNow reports whether an admitted request is charged at once.
 func (a action) chargesNow() bool {
-	return ops.Of(a.op).Charges && !a.payLater
+	return a.op.Properties().Charges && !a.payLater
 }
 
 // isLookup reports whether r only selects counters, and so needs no price. That is so for a reset, a
@@ -105,7 +102,7 @@ type check struct {
 	// router's deadline applies.
 	deadline time.Time
 	// permit is what a single check holds of the queue, from admit until its calls have ended.
-	permit admission.Permit
+	permit overload.Permit
 	// refusal is set if the check has given up in the queue, and must make no call.
 	refusal error
 	// id is derived from the request's ID, and is zero if it has none.
@@ -348,7 +345,7 @@ func (e *Engine) route(ctx context.Context, c *check) {
 		return
 	}
 	if c.prefersShare() {
-		ctx = load.WithPriority(ctx, load.Prompt)
+		ctx = overload.WithPriority(ctx, overload.Prompt)
 	}
 	if len(c.counted) != 1 {
 		e.routeTogether(ctx, c, c.buildAsks())
@@ -459,7 +456,7 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 			clearAmounts(d)
 		}
 	}
-	if err != nil && !d.Allowed && ops.Of(c.op).Charges {
+	if err != nil && !d.Allowed && c.op.Properties().Charges {
 		err = c.explainRefusal(err)
 	}
 	if c.receipt != nil && d.Allowed {
@@ -471,7 +468,7 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 
 	if c.asksAdmission(r) {
 		e.observe(c, r, d)
-		if record := charged.RecordOf(r.Attributes); record != nil && d.Allowed {
+		if record := policy.ChargeRecordOf(r.Attributes); record != nil && d.Allowed {
 			c.recordCharges(record, d.Receipt)
 		}
 	}

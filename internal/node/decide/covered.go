@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -61,7 +61,7 @@ func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.
 // policies that count.
 func (cc *coveredChecks) send(ctx context.Context, e *Engine, deadline time.Time) {
 	deadline = halfway(ctx, deadline)
-	if end, limited := ctx.Deadline(); limited && e.options.Router.Priority(ctx) == load.Exact {
+	if end, limited := ctx.Deadline(); limited && e.options.Router.Priority(ctx) == overload.Exact {
 		// Their overtime would otherwise last until the caller's deadline.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, halfway(ctx, end))
@@ -100,8 +100,8 @@ func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []
 		peeks = peeks[1:]
 		if peek.Err != nil {
 			p := newPart(limiter.Peek, &a, limiter.Subject{})
-			action, cause := e.judge(ctx, peek.Err, load.Check{Priority: p.priority(), Kind: load.BanLookup})
-			if action == load.Refuse {
+			action, cause := e.judge(ctx, peek.Err, overload.Check{Priority: p.priority(), Kind: overload.BanLookup})
+			if action == overload.Refuse {
 				c.applied = append(c.applied, a)
 				c.bans = append(c.bans, assumedBan(&a, cause))
 				continue

@@ -13,7 +13,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/monitor/activity"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/node/denials"
@@ -25,7 +24,8 @@ import (
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/node/threshold"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -55,7 +55,7 @@ type Options struct {
 	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
 	Clock *clustertypes.Clock
 	// Queue is where checks wait before they start.
-	Queue *admission.Queue
+	Queue *overload.Queue
 	// Router sends calls to their owners, and Share decides those that get no answer.
 	Router *route.Router
 	Share  *fallback.Share

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -26,7 +25,7 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 		}
 
 		switch {
-		case algos.Of(limit.Algorithm).Bucket:
+		case limit.Algorithm.Properties().Bucket:
 			// A bucket needs no second peek, because the time until it is full shows its usage.
 			used := math.Round(float64(r.ResetAfter) / float64(limit.Period) * float64(limit.Count))
 			r.Excess = max(int64(min(used, limiter.MaxCount))-r.Capacity, 0)

@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/counter/countercall"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // Execution is a program, with the place for its outcome.
@@ -36,7 +35,7 @@ func (e *Engine) Execute(ctx context.Context, p *Pass, all []Execution) {
 			x := &chunk[i]
 			j := &jobs[i]
 			x.Program.Runner = e.options.Runner
-			r.calls[i] = countercall.Execute(x.Tag, &x.Program)
+			r.calls[i] = limiter.NewExecute(x.Tag, &x.Program)
 			j.Call = &r.calls[i]
 			j.Results = r.results[i : i+1]
 			j.Err = ErrClosed
@@ -59,5 +58,5 @@ func (e *Engine) Execute(ctx context.Context, p *Pass, all []Execution) {
 func (e *Engine) ExecuteOnCopy(x *Execution) {
 	x.Program.Runner = e.options.Runner
 	x.Source = limiter.SourceShare
-	x.Err = e.options.Share.Do(new(countercall.Execute(x.Tag, &x.Program)), make([]limiter.Result, 1), false)
+	x.Err = e.options.Share.Do(new(limiter.NewExecute(x.Tag, &x.Program)), make([]limiter.Result, 1), false)
 }

@@ -9,9 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/overload/admission"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -61,9 +59,9 @@ func conserves(a *policy.Applied, r *policy.Request) bool {
 func (e *Engine) fallBack(ctx context.Context, p *part) {
 	// The end of a hold still has the error of the hold itself, which was judged then.
 	if !endsHold(p.call.Op) {
-		var action load.Action
-		action, p.cause = e.judge(ctx, p.err, load.Check{Priority: p.priority()})
-		if action == load.Refuse {
+		var action overload.Action
+		action, p.cause = e.judge(ctx, p.err, overload.Check{Priority: p.priority()})
+		if action == overload.Refuse {
 			p.mode = policy.Deny
 		}
 		if p.cause != limiter.CauseOverloaded && !p.lookup {
@@ -74,33 +72,33 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 }
 
 // judge returns what becomes of a call that has failed with err, and why it has failed. c has the
-// priority of the call's policy. Its time is over, so c needs a Kind only for a [load.BanLookup].
-func (e *Engine) judge(ctx context.Context, err error, c load.Check) (load.Action, limiter.Cause) {
+// priority of the call's policy. Its time is over, so c needs a Kind only for a [overload.BanLookup].
+func (e *Engine) judge(ctx context.Context, err error, c overload.Check) (overload.Action, limiter.Cause) {
 	switch {
 	case errors.Is(err, limiter.ErrFull):
-		return load.FallBack, limiter.CauseOwnerFull
+		return overload.FallBack, limiter.CauseOwnerFull
 	case errors.Is(err, ErrClosed), cancelled(ctx):
-		return load.FallBack, 0
+		return overload.FallBack, 0
 	}
 	c.Owner = clustertypes.OwnerAfter(err)
-	c.Stage = load.OutOfTime
+	c.Stage = overload.OutOfTime
 	c.Priority = max(c.Priority, e.options.Router.Priority(ctx))
-	return load.Judge(e.options.Queue.Meter().Load(), c)
+	return overload.Judge(e.options.Queue.Meter().Load(), c)
 }
 
 // priority returns what p's failure mode asks for if the call is late.
-func (p *part) priority() load.Priority {
+func (p *part) priority() overload.Priority {
 	switch {
 	case p.mode == policy.Allow:
-		return load.Available
+		return overload.Available
 	case p.usesDurableShare() && p.allSoft():
-		return load.Available // the share of a soft quota only records usage
+		return overload.Available // the share of a soft quota only records usage
 	case p.mode == policy.Share:
-		return load.Prompt
+		return overload.Prompt
 	case p.call.Conserve && errors.Is(p.err, cluster.ErrNotKept):
-		return load.Prompt // its standby may be cut off, and its share is escrow, which cannot exceed the limit
+		return overload.Prompt // its standby may be cut off, and its share is escrow, which cannot exceed the limit
 	default:
-		return load.Exact
+		return overload.Exact
 	}
 }
 
@@ -159,7 +157,7 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	p.setResults(failedClosed)
 	if p.call.Receipt != (limiter.ReceiptID{}) && p.mayHaveEstimate() {
 		// A denied caller gets no receipt, and so cannot settle an estimate that the owner has charged.
-		p.err = fmt.Errorf("%w (%w)", p.err, latereply.ErrMaybeCharged)
+		p.err = fmt.Errorf("%w (%w)", p.err, limiter.ErrMaybeCharged)
 	}
 }
 
@@ -203,7 +201,7 @@ func NotCharged(err error) bool {
 		return false // err may also hold the refusal of a later attempt
 	}
 	for _, certain := range []error{
-		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed, admission.ErrOverloaded,
+		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed, overload.ErrOverloaded,
 		transport.ErrDown, transport.ErrQueueFull, transport.ErrNotSent,
 	} {
 		if errors.Is(err, certain) {

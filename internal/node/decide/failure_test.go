@@ -8,10 +8,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
-	"github.com/murmurate/murmurate/internal/overload/admission"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -71,11 +69,11 @@ func TestWhatDecidesAFailedCall(t *testing.T) {
 		var log testkit.Log
 		alone := testkit.Value(clustertypes.AloneView("n1"))
 		view := func() *clustertypes.View { return alone }
-		queue := admission.New(admission.Options{Processors: 1})
+		queue := overload.NewQueue(overload.QueueOptions{Processors: 1})
 		if row.flooded {
 			queue.Meter().NoteTurn()
 		}
-		share := fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 10}), clustertypes.NewClockFrom(time.Now), view)
+		share := fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 10}), clustertypes.NewClockFrom(time.Now), view)
 		e := New(Options{Queue: queue, Router: route.New(route.Options{Deadline: row.deadline}), Share: share, View: view, Logger: log.Logger()})
 
 		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
@@ -93,13 +91,13 @@ func TestWhatDecidesAFailedCall(t *testing.T) {
 // A busy owner that could not store a count in time is still counting. Only escrow is safe beside it.
 func TestACallThatABusyOwnerHasDeclined(t *testing.T) {
 	t.Parallel()
-	queue := admission.New(admission.Options{Processors: 1})
+	queue := overload.NewQueue(overload.QueueOptions{Processors: 1})
 	queue.Meter().NotePeerDelay(time.Second)
 	e := New(Options{Queue: queue, Router: route.New(route.Options{})})
-	for conserve, want := range map[bool]load.Action{false: load.Refuse, true: load.FallBack} {
+	for conserve, want := range map[bool]overload.Action{false: overload.Refuse, true: overload.FallBack} {
 		p := &part{err: &clustertypes.UnreachableError{Member: "n2", Err: clustertypes.ErrNotKept}}
 		p.call.Conserve = conserve
-		if got, _ := e.judge(t.Context(), p.err, load.Check{Priority: p.priority()}); got != want {
+		if got, _ := e.judge(t.Context(), p.err, overload.Check{Priority: p.priority()}); got != want {
 			t.Errorf("conserve is %t: got action %d, want %d", conserve, got, want)
 		}
 	}

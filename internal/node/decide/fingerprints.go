@@ -3,7 +3,6 @@ package decide
 import (
 	"encoding/binary"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -100,7 +99,7 @@ func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, byFingerpr
 // limits need none of this, because policies cannot be named policy.InlineName.
 func (e *Engine) storedSubject(r *policy.Request, a *policy.Applied, s limiter.Subject) limiter.Subject {
 	name := a.Plan.Namespace()
-	isolated := (r.Isolated && r.Limit != nil) || policyset.IsInline(r.Policy)
+	isolated := (r.Isolated && r.Limit != nil) || policy.IsInline(r.Policy)
 	switch {
 	case name == policy.InlineName:
 	case isolated:
@@ -124,7 +123,7 @@ func (e *Engine) SubjectOf(policyName, key string) (fingerprint, stored limiter.
 		return fingerprint, stored, err
 	}
 	set := e.knownPolicies()
-	if policyset.IsInline(policyName) { // its limits make no difference
+	if policy.IsInline(policyName) { // its limits make no difference
 		set, err = (&policy.Inline{Name: policyName}).Set()
 		if err != nil {
 			return fingerprint, stored, err

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-var errNotCompared = durable.MaybeApplied(fmt.Errorf("%w: this node has not confirmed that its policies keep the cluster's durable counts",
+var errNotCompared = limiter.MaybeApplied(fmt.Errorf("%w: this node has not confirmed that its policies keep the cluster's durable counts",
 	clustertypes.ErrUnreachable))
 
 // passGate makes the durable calls of c fail unless Options.Gate lets them pass. It comes after the

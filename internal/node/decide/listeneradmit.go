@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -17,8 +17,8 @@ type Pass struct {
 	// each has its usual limit.
 	Deadline time.Time
 
-	demand admission.Demand
-	permit admission.Permit
+	demand overload.Demand
+	permit overload.Permit
 	// One of these is set once an owner has not answered. Limit has its own, because it may run beside Count.
 	missedRound, missedLimit bool
 }
@@ -31,7 +31,7 @@ func (e *Engine) Expect(p *Pass, key limiter.Subject) {
 	}
 }
 
-// Admit waits until the calls that p expects may start. The error is admission.ErrOverloaded or
+// Admit waits until the calls that p expects may start. The error is overload.ErrOverloaded or
 // context.Canceled. The caller must release p in any case, and before it waits for anything but an owner.
 func (e *Engine) Admit(ctx context.Context, o limiter.Origin, p *Pass) (err error) {
 	if p.demand.Checks == 0 || e.options.Queue.TryEnter(&p.demand, &p.permit) {
@@ -39,12 +39,12 @@ func (e *Engine) Admit(ctx context.Context, o limiter.Origin, p *Pass) (err erro
 	}
 
 	f := flow{id: uint64(o), label: o.String()}
-	p.permit, err = e.wait(ctx, p.demand, f, &admission.Patience{Deadline: p.Deadline})
-	if errors.Is(err, admission.ErrSilent) {
+	p.permit, err = e.wait(ctx, p.demand, f, &overload.Patience{Deadline: p.Deadline})
+	if errors.Is(err, overload.ErrSilent) {
 		p.Deadline = noTimeLeft() // the router then sends nothing, and this node counts by itself
 		return nil
 	}
-	if errors.Is(err, admission.ErrOverloaded) {
+	if errors.Is(err, overload.ErrOverloaded) {
 		for range p.demand.Checks {
 			e.observeCause(limiter.CauseOverloaded, limiter.SourceFailClosed)
 		}

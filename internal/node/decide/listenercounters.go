@@ -7,15 +7,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // MaxAtomic is how many commands on one key [Engine.Count] runs as one step.
-const MaxAtomic = countercall.MaxOps
+const MaxAtomic = limiter.MaxCounterOps
 
 // MinCountWait is how long [Engine.Count] waits for an owner if a shorter deadline is set. It outlasts
 // a handoff on a busy machine: the callers of plain counters are used to exact values, and have
@@ -33,7 +32,7 @@ type Command struct {
 	// Group is the limiter.Charge.Group of the counter. Redis keys have none.
 	Group uint32
 	// Op is the operation. [Engine.Count] sets its Result.
-	counter.Op
+	keyspace.CounterOp
 
 	// Source is SourceOwner, SourceStandby, or SourceShare if a node counted by itself.
 	Source limiter.Source
@@ -62,7 +61,7 @@ func (e *Engine) KeyLayout() *keylayout.Tracker { return e.options.KeyLayout }
 //
 // Commands on one key run in order. Up to [MaxAtomic] of them run as one step, which no other
 // caller can interleave with. Commands on different keys run in any order. Once a command
-// gets counter.Result.NeedsProgram, so do the later ones on its key.
+// gets keyspace.CounterResult.NeedsProgram, so do the later ones on its key.
 //
 // It waits for other nodes until p.Deadline, unless that is zero, and in each round for as
 // long as a check would, but at least half a second.
@@ -99,7 +98,7 @@ type round struct {
 
 	calls   [chunkSize]limiter.Call
 	jobs    [chunkSize]limiter.Job
-	ops     []counter.Op
+	ops     []keyspace.CounterOp
 	charges []limiter.Charge
 	results []limiter.Result
 }
@@ -114,7 +113,7 @@ func (r *round) group(commands []Command, refused map[limiter.Subject]bool) int 
 	for i := range commands {
 		key := commands[i].Key
 		if refused != nil && refused[key] {
-			commands[i].Result = counter.Result{NeedsProgram: true}
+			commands[i].Result = keyspace.CounterResult{NeedsProgram: true}
 			commands[i].Err = nil
 			continue
 		}
@@ -148,10 +147,10 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, p *Pass, r *rou
 	for k, key := range r.keys {
 		from := len(r.ops)
 		for _, i := range r.indexes[k] {
-			r.ops = append(r.ops, commands[i].Op)
+			r.ops = append(r.ops, commands[i].CounterOp)
 		}
-		r.calls[k] = countercall.New(o, key, r.ops[from:])
-		r.charges = countercall.SetGroup(&r.calls[k], commands[r.indexes[k][0]].Group, r.charges)
+		r.calls[k] = limiter.NewUpdate(o, key, r.ops[from:])
+		r.charges = limiter.SetCounterGroup(&r.calls[k], commands[r.indexes[k][0]].Group, r.charges)
 		j := &jobs[k]
 		j.Call = &r.calls[k]
 		j.Results = r.results[from:len(r.ops)]
@@ -179,7 +178,7 @@ func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limit
 		return
 	}
 	if !deadline.IsZero() {
-		ctx = load.WithPriority(ctx, load.Available) // the listener's own deadline has no overtime
+		ctx = overload.WithPriority(ctx, overload.Available) // the listener's own deadline has no overtime
 	}
 	// With default settings the router's own deadline is the right one, which saves reading the clock.
 	if wait := e.options.Router.TimeForCall(ctx); wait < MinCountWait || !deadline.IsZero() {
@@ -203,18 +202,18 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 		return ErrClosed
 	}
 
-	priority := load.Available
+	priority := overload.Available
 	mayAdmit := j.Call.Op == limiter.Execute || slices.ContainsFunc(j.Call.Counter, needsValue)
 	if mayAdmit && p.Deadline.IsZero() {
-		priority = load.Exact // a local copy may start empty, and so would renew the client's limit
+		priority = overload.Exact // a local copy may start empty, and so would renew the client's limit
 	}
-	action, cause := e.judge(ctx, j.Err, load.Check{Priority: priority})
+	action, cause := e.judge(ctx, j.Err, overload.Check{Priority: priority})
 	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Call.Charges[0].Origin.String(), cause, j.Err)
 	switch {
 	case cause == limiter.CauseOwnerFull:
 		e.observeCause(cause, limiter.SourceFailClosed)
 		return limiter.ErrFull
-	case action == load.Refuse:
+	case action == overload.Refuse:
 		e.observeCause(cause, limiter.SourceFailClosed)
 		return ErrLate
 	}
@@ -224,7 +223,7 @@ func (e *Engine) countLocally(ctx context.Context, p *Pass, j *limiter.Job) erro
 
 // needsValue reports whether a client may admit a request because of the result of op. The other operations
 // complete or undo an earlier one.
-func needsValue(op counter.Op) bool {
-	givesBack := op.Kind == counter.Add && op.Value < 0
-	return !givesBack && op.Kind != counter.Expire && op.Kind != counter.Delete
+func needsValue(op keyspace.CounterOp) bool {
+	givesBack := op.Kind == keyspace.OpAdd && op.Value < 0
+	return !givesBack && op.Kind != keyspace.OpExpire && op.Kind != keyspace.OpDelete
 }

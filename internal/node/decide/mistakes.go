@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/cost/unpriced"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -114,7 +113,7 @@ func (m *mistakes) unsettledEstimate(policyName string) {
 // warnOfUnpriced warns that a settlement has left out the named costs.
 func (m *mistakes) warnOfUnpriced(names []string) {
 	if skipped, due := m.unpriced.Due(struct{}{}, time.Now()); due {
-		m.log.Warn(unpriced.Warning, "costs", names, "more_since_last_line", skipped)
+		m.log.Warn(policy.UnpricedWarning, "costs", names, "more_since_last_line", skipped)
 	}
 }
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 // maxModelBytes is the longest model name in a settlement.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/node/receipt"
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -16,7 +15,7 @@ import (
 
 // deductEnclosing removes from c.applied what enclosing middleware has already charged.
 func (e *Engine) deductEnclosing(ctx context.Context, c *check, r *policy.Request) {
-	record := charged.RecordOf(r.Attributes)
+	record := policy.ChargeRecordOf(r.Attributes)
 	if !record.IsNested() {
 		return
 	}
@@ -37,7 +36,7 @@ func (e *Engine) deductEnclosing(ctx context.Context, c *check, r *policy.Reques
 }
 
 // deduct reduces a to what is still due, and reports whether it needs a call.
-func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record *charged.Record, a *policy.Applied) bool {
+func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record *policy.ChargeRecord, a *policy.Applied) bool {
 	whole := part{fingerprint: e.fingerprint(a, c.byFingerprint)}
 	subject := e.storedSubject(r, a, whole.fingerprint)
 	charges := a.Charges(nil)
@@ -81,7 +80,7 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 		whole.applied = new(a.WithUnits(totals))
 		c.prepaid = append(c.prepaid, e.receiptPart(r, &whole))
 	}
-	if charged.AllPaid(due) {
+	if policy.AllPaid(due) {
 		return false
 	}
 
@@ -90,12 +89,12 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 }
 
 // unitsDue returns what to charge so that a counter holds total units for the request.
-func unitsDue(charge limiter.Charge, total int64, earlier charged.Total) int64 {
+func unitsDue(charge limiter.Charge, total int64, earlier policy.ChargedTotal) int64 {
 	switch {
 	case !earlier.Checked:
 		return charge.Cost
 	case charge.Limit.Algorithm == limiter.Concurrency:
-		return charged.PaidInFull // a request needs only one slot
+		return policy.PaidInFull // a request needs only one slot
 	case total > earlier.Units:
 		return total - earlier.Units
 	case earlier.Usage > charge.Limit.Capacity() && !charge.Limit.Soft:
@@ -103,13 +102,13 @@ func unitsDue(charge limiter.Charge, total int64, earlier charged.Total) int64 {
 		// it. A cost of 0 charges nothing more, and gets the stricter limit's denial.
 		return 0
 	}
-	return charged.PaidInFull
+	return policy.PaidInFull
 }
 
 // refundEnclosing settles at 0 the receipts that enclosing middleware holds for subject, and
 // updates record. Only a receipt's first settlement counts, so the actual cost will be charged
 // once, through the receipt of the innermost middleware and at the prices that it has found.
-func (e *Engine) refundEnclosing(ctx context.Context, record *charged.Record, subject limiter.Subject) {
+func (e *Engine) refundEnclosing(ctx context.Context, record *policy.ChargeRecord, subject limiter.Subject) {
 	for i := range record.Enclosing {
 		text := record.Enclosing[i].Receipt
 		if text == "" || record.Enclosing[i].Subject != subject {
@@ -155,10 +154,10 @@ func (c *check) addPrepaid() {
 }
 
 // recordCharges notes what c has charged an admitted request, for middleware further in.
-func (c *check) recordCharges(record *charged.Record, receiptText string) {
+func (c *check) recordCharges(record *policy.ChargeRecord, receiptText string) {
 	record.Own = slices.Grow(record.Own[:0], len(c.counted))
 	for i := range c.prepaid { // the receipt covers these even if they needed no call
-		record.Own = append(record.Own, charged.Counter{Subject: c.prepaid[i].Subject, Receipt: receiptText})
+		record.Own = append(record.Own, policy.ChargedCounter{Subject: c.prepaid[i].Subject, Receipt: receiptText})
 	}
 	for _, p := range c.counted {
 		if p.results[0].Source == limiter.SourceFailOpen {
@@ -167,7 +166,7 @@ func (c *check) recordCharges(record *charged.Record, receiptText string) {
 		for i := range p.call.Charges {
 			charge := &p.call.Charges[i]
 			result := &p.results[i]
-			counter := charged.Counter{
+			counter := policy.ChargedCounter{
 				Policy:  p.applied.Plan.Namespace(),
 				Subject: p.call.Subject,
 				Tag:     charge.Tag,

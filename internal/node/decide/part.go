@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -42,7 +41,7 @@ type part struct {
 	call    limiter.Call
 	results []limiter.Result
 	mode    policy.Unreachable
-	stamp   durable.Stamp // the memory of call.Stamp
+	stamp   limiter.Stamp // the memory of call.Stamp
 }
 
 // newPart returns a part that runs op on the counters of subject, outside any check.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -27,7 +26,7 @@ func (e *Engine) resetCounters(ctx context.Context, set *policy.Set, t *policy.T
 		return nil
 	}
 	kept := e.keptNames(lookups)
-	isOwnLimiter := policyset.Declared(ctx, t.Policy) != nil // it has named its limits by declaring them
+	isOwnLimiter := policy.Declared(ctx, t.Policy) != nil // it has named its limits by declaring them
 	switch {
 	case t.Limit != "":
 		c.Cleared, err = e.resetNamed(ctx, t, lookups, kept)

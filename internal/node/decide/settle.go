@@ -10,9 +10,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/cost/unpriced"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -68,7 +65,7 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 	}
 
 	// This caller cannot correct its costs. Leaving out those without a price lets the others be settled.
-	skipped, err := unpriced.Skip(actual.costs, func(costs policy.Costs) (err error) {
+	skipped, err := policy.SkipUnpriced(actual.costs, func(costs policy.Costs) (err error) {
 		actual.costs = costs
 		b, err = newBill(r, actual, set)
 		return err
@@ -234,7 +231,7 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 		l := c.Limit
 		r := &s.results[i]
 		exceedsEstimate := c.Cost > s.call.Charged
-		if !exceedsEstimate || !algos.Of(l.Algorithm).Bucket {
+		if !exceedsEstimate || !l.Algorithm.Properties().Bucket {
 			continue
 		}
 
@@ -269,7 +266,7 @@ type settlement struct {
 	part    *receipt.Part
 	plan    *policy.Plan
 	call    limiter.Call
-	stamp   durable.Stamp // the memory of call.Stamp
+	stamp   limiter.Stamp // the memory of call.Stamp
 	results []limiter.Result
 	err     error
 }
@@ -339,7 +336,7 @@ func settlementError(parts []settlement) error {
 	}
 	cause := joinCauses(causes)
 	outcome := "not settled"
-	if errors.Is(cause, durable.ErrMaybeApplied) {
+	if errors.Is(cause, limiter.ErrMaybeApplied) {
 		outcome = "possibly not settled"
 	}
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 // ProviderUsage settles by a provider's usage object and the model that has answered.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/timing"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -206,7 +205,7 @@ func (e *Engine) repeatsAsWritten(ctx context.Context, c *check, r *policy.Reque
 // uniteLookups moves the counts of a target's spellings to one key. It returns the lookups that may still have counts,
 // and those that it has left out.
 func (e *Engine) uniteLookups(ctx context.Context, set *policy.Set, t *policy.Target, lookups []lookup) (current, former []lookup) {
-	if len(lookups) < 2 || len(lookups[0].policy.Key) == 0 || policyset.IsInline(t.Policy) {
+	if len(lookups) < 2 || len(lookups[0].policy.Key) == 0 || policy.IsInline(t.Policy) {
 		return lookups, nil
 	}
 	counted := &lookups[len(lookups)-1]

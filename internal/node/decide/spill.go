@@ -1,13 +1,12 @@
 package decide
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // spillChains returns the limits of a that share a cost.
-func spillChains(a *policy.Applied) []durable.Chain {
+func spillChains(a *policy.Applied) []limiter.SpillChain {
 	if !a.Plan.Durable() {
 		return nil
 	}

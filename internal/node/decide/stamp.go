@@ -6,11 +6,9 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/receipt"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -21,7 +19,7 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 	if !clustertypes.Durable(&p.call) {
 		return
 	}
-	p.stamp = durable.Stamp{FailsClosed: p.mode == policy.Deny}
+	p.stamp = limiter.Stamp{FailsClosed: p.mode == policy.Deny}
 	p.call.Stamp = &p.stamp
 	e.label(&p.call, p.applied.Plan.Policy(), e.eventClient(p))
 	if r.Limit == nil {
@@ -58,15 +56,15 @@ func stampedTier(a *policy.Applied) string {
 	if len(a.Plan.Policy().Tiers.Sets) == 0 {
 		return ""
 	}
-	return cmp.Or(tierOf(a), durable.NoTier)
+	return cmp.Or(tierOf(a), limiter.NoTier)
 }
 
 // listing returns the Stamp.Listing of a policy's calls.
-func (e *Engine) listing(of *policy.Policy, key string) durable.Listing {
-	l := durable.Listing{Keep: int64(of.KeepUsage), Salt: e.options.Overrides.Salt(of.Name)}
-	if l.Keep == 0 && slices.ContainsFunc(of.Limits, policyset.BillsPeriods) {
+func (e *Engine) listing(of *policy.Policy, key string) limiter.Listing {
+	l := limiter.Listing{Keep: int64(of.KeepUsage), Salt: e.options.Overrides.Salt(of.Name)}
+	if l.Keep == 0 && slices.ContainsFunc(of.Limits, policy.BillsPeriods) {
 		// Owners know the default of the whole policy. Only the call shows that a run-time override bills its key.
-		l.Keep = int64(policyset.BilledKeepUsage)
+		l.Keep = int64(policy.BilledKeepUsage)
 	}
 	if of.StoreKeys {
 		l.Key = key
@@ -91,7 +89,7 @@ func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
 	if !clustertypes.Durable(&s.call) {
 		return
 	}
-	s.stamp = durable.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}
+	s.stamp = limiter.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}
 	s.call.Stamp = &s.stamp
 	if current, err := e.policies().Policy(s.part.Policy); err == nil {
 		s.stamp.Listing = e.listing(current, s.part.Client.Key)

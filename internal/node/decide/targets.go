@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -32,7 +31,7 @@ type lookup struct {
 
 // asCheck returns l's request in a form that a check accepts: an inline policy must bring its limits.
 func (l *lookup) asCheck() *policy.Request {
-	if !policyset.IsInline(l.request.Policy) {
+	if !policy.IsInline(l.request.Policy) {
 		return &l.request
 	}
 	limits := slices.Clone(l.policy.Limits)

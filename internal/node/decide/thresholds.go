@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/latereply"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/internal/node/threshold"
 	"github.com/murmurate/murmurate/limiter"
@@ -56,7 +55,7 @@ func (e *Engine) publish(call *limiter.Call, of *policy.Policy, client receipt.C
 	label := labelOf(call)
 	if err == nil {
 		e.options.Events.Publish(source, subject, label, results)
-	} else if late, ok := errors.AsType[*latereply.Error](err); ok {
+	} else if late, ok := errors.AsType[*limiter.LateReplyError](err); ok {
 		late.OnFinish(func() { e.options.Events.Publish(source, subject, label, late.Results) })
 	}
 }

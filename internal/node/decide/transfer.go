@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
@@ -79,16 +78,16 @@ func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limi
 	from := e.counterSubject(&source.request, &source.applied, false)
 	to := e.counterSubject(&destination.request, &destination.applied, false)
 	units := make([]int64, len(limits))
-	periods := make([]durable.SourcePeriod, len(limits))
-	newStep := func(step durable.TransferStep, at *lookup) *part {
-		t := &durable.Transfer{Step: step, Pair: from.Lo ^ to.Lo, Periods: slices.Clone(periods)}
-		change := &durable.Adjustment{Units: slices.Clone(units), Survey: step == durable.Offer, Transfer: t}
+	periods := make([]limiter.SourcePeriod, len(limits))
+	newStep := func(step limiter.TransferStep, at *lookup) *part {
+		t := &limiter.Transfer{Step: step, Pair: from.Lo ^ to.Lo, Periods: slices.Clone(periods)}
+		change := &limiter.Adjustment{Units: slices.Clone(units), Survey: step == limiter.TransferOffer, Transfer: t}
 		p := e.adjustmentPart(new(policy.Adjustment), at, limits, change)
 		p.call.ID = limiter.CallID(e.options.Identity.Subject(transferNamespace, fmt.Sprint(from, limits[0].Tag())))
 		return p
 	}
 
-	offer := newStep(durable.Offer, source)
+	offer := newStep(limiter.TransferOffer, source)
 	if e.send(ctx, time.Time{}, offer) != nil {
 		return notMoved
 	}
@@ -105,7 +104,7 @@ func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limi
 		if o.Partial {
 			outcome = movedSome
 		}
-		if o.Total > 0 && o.Count != durable.UnknownCount {
+		if o.Total > 0 && o.Count != limiter.UnknownCount {
 			// What was within the source's count must not become excess because this call has a lower tier.
 			limits[i].Count = o.Count
 			limits[i].Anchor = int(o.Anchor)
@@ -118,8 +117,8 @@ func (e *Engine) transfer(ctx context.Context, source, destination *lookup, limi
 		return outcome
 	}
 
-	receive := newStep(durable.Receive, destination)
-	release := newStep(durable.Release, source)
+	receive := newStep(limiter.TransferReceive, destination)
+	release := newStep(limiter.TransferRelease, source)
 	release.stamp.Key = "" // the source has no further use for its text
 
 	// The destination stores the release as an intent, which its owner sends if this node does not. Reusing the

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -61,7 +60,7 @@ func (w *warnings) slowOwner(owner string) {
 // unsettled logs the failure of a settlement whose caller does not wait for the result.
 func (w *warnings) unsettled(err error) {
 	message := "not settled: what was estimated stays charged"
-	if errors.Is(err, durable.ErrMaybeApplied) {
+	if errors.Is(err, limiter.ErrMaybeApplied) {
 		message = "possibly not settled: what was estimated may stay charged"
 	}
 	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {

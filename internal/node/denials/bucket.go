@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -60,7 +59,7 @@ func (e *entry) noteCall(c *Call) {
 }
 
 func tagOf(k *Key) uint16         { return uint16(k.Fingerprint.Hi) }
-func groupOf(k *Key) uint8        { return uint8(fairmemory.Group(k.Policy)) }
+func groupOf(k *Key) uint8        { return uint8(limiter.Group(k.Policy)) }
 func groupBit(group uint8) uint64 { return 1 << (group % 64) }
 
 // find returns the place of k, or -1.

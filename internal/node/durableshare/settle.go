@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -29,7 +28,7 @@ func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.
 		}
 	}
 	if err == nil && mine {
-		return durable.MaybeApplied(s.doRest(p, limiter.Settle))
+		return limiter.MaybeApplied(s.doRest(p, limiter.Settle))
 	}
 	p.rest.failOpen()
 	return err
@@ -60,7 +59,7 @@ func (s *Share) Postpone(ctx context.Context, call *limiter.Call, results []limi
 	}
 	clustertypes.Signal(s.wake)
 	if err := s.Sync(ctx); err != nil {
-		return durable.MaybeApplied(err) // it is still sent from memory
+		return limiter.MaybeApplied(err) // it is still sent from memory
 	}
 	p := split(call)
 	s.fillAdmitted(&p.durable, s.peekLocal(&p.durable.call), repeated)

@@ -15,8 +15,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
@@ -47,7 +45,7 @@ func ownerless(t *testing.T) (Options, *failingStore) {
 	}
 	store := &failingStore{Records: j.Bucket(journal.Share)}
 	o := Options{Store: store, Clock: clustertypes.NewClockFrom(time.Now), View: func() *clustertypes.View { return alone }}
-	table := nodetable.New(limiter.TableOptions{})
+	table := limiter.NewNodeTable(limiter.TableOptions{})
 	books, err := ledger.Start(ledger.Options{Table: table, Alone: true}, nil, o.Clock)
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +53,7 @@ func ownerless(t *testing.T) (Options, *failingStore) {
 	t.Cleanup(books.Close)
 	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: table, Clock: o.Clock, Ledger: books})
 	o.Router = route.New(route.Options{View: o.View, Local: o.Owner, Locator: o.Owner, Clock: o.Clock})
-	o.Rest = fallback.NewShare(nodetable.New(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
+	o.Rest = fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
 	return o, store
 }
 
@@ -161,7 +159,7 @@ func TestRequestIsStoredWholeOrNotAtAll(t *testing.T) {
 func TestSplitSettlement(t *testing.T) {
 	call, _ := clustertest.Take(limiter.Subject{}, clustertest.PerHour(5), hourlyQuota)
 	call.Receipt = limiter.ReceiptID{Hi: 4, Lo: 6}
-	call.Stamp = &durable.Stamp{Estimates: []int64{1, 9}}
+	call.Stamp = &limiter.Stamp{Estimates: []int64{1, 9}}
 	got := split(call).durable.call
 	if !slices.Equal(got.Stamp.Estimates, []int64{9}) {
 		t.Errorf("the quota has the estimates %v, want 9", got.Stamp.Estimates)

@@ -10,9 +10,9 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -40,7 +40,7 @@ type Options struct {
 	// PoliciesOf returns the policies of a member that runs release 0.7.
 	PoliciesOf func(ctx context.Context, member string) (*policy.Set, error)
 	// Scope returns the current scope of a policy's counters.
-	Scope func(policyName string) durable.Scope
+	Scope func(policyName string) limiter.CounterScope
 	// Suspend makes the node refuse all checks, or ends that.
 	Suspend func(suspended bool)
 }

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/node/peercall"
-	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 // recordService answers with the node's record. A request is empty, or has the caller's report. All are JSON.
@@ -124,7 +124,7 @@ func poll[T any](
 	for {
 		maps.Copy(answers, askEach(unanswered(), ask))
 		silent = unanswered()
-		if len(silent) == 0 || enough(answers) || time.Now().After(giveUp) || delay.Wait(ctx, retryPause) != nil {
+		if len(silent) == 0 || enough(answers) || time.Now().After(giveUp) || sched.Wait(ctx, retryPause) != nil {
 			return answers, silent
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // usageService takes the names of policies, and answers with their usage. Both are JSON.
@@ -49,7 +49,7 @@ func policiesOf(renewals []configdiff.Renewal) (names []string) {
 }
 
 // ownUsage returns what this node's books have, whether it is their owner or not.
-func (g *Guard) ownUsage(policies []string, scopeOf func(string) durable.Scope) usage {
+func (g *Guard) ownUsage(policies []string, scopeOf func(string) limiter.CounterScope) usage {
 	names := map[uint64]string{0: unknownPolicy}
 	for _, name := range policies {
 		names[scopeOf(name).Policy] = name

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/node/peercall"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // UseService is the name under which [List.ServeUse] must be registered.

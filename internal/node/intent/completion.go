@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/limits/batchnumber"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -92,7 +91,7 @@ func (c *Completion) applyRest() {
 		}
 		call.Purpose = limiter.ForReconcile
 		if call.Op == limiter.Confirm {
-			number := batchnumber.Number{Sequence: call.Stamp.Ticket.Slot + call.Stamp.Ticket.Number} // any that is unused
+			number := limiter.BatchNumber{Sequence: call.Stamp.Ticket.Slot + call.Stamp.Ticket.Number} // any that is unused
 			call.Hold = number.ToHold()
 		}
 		c.sendWithIntent(&call)

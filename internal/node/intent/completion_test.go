@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -15,7 +14,7 @@ func TestVoidReachesAllCallsOfItsRequest(t *testing.T) {
 	for i := range uint64(2) {
 		calls = append(calls, &limiter.Call{
 			Op: limiter.Take, Subject: limiter.Subject{Lo: i + 1}, Charges: []limiter.Charge{{Limit: quota, Tag: quota.Tag(), Cost: 1}},
-			Stamp: &durable.Stamp{Ticket: durable.Ticket{Slot: i + 1, Number: 1}, CheckedAt: 1, FailsClosed: i == 0},
+			Stamp: &limiter.Stamp{Ticket: limiter.Ticket{Slot: i + 1, Number: 1}, CheckedAt: 1, FailsClosed: i == 0},
 		})
 	}
 	jobs := Complete(ledger.DueIntent{Intent: New(calls, 1), Voided: true}, 1).Jobs

@@ -5,7 +5,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -13,17 +12,17 @@ import (
 
 // New returns the intent of a request whose deadline is in Unix ns. calls are its durable checks or
 // settlements, each with a ticket, or the release of a transfer. The intent is zero if they cannot be stored.
-func New(calls []*limiter.Call, deadline int64) durable.Intent {
+func New(calls []*limiter.Call, deadline int64) limiter.Intent {
 	var buf [512]byte
 	encoded := buf[:0]
 	for _, call := range calls {
 		var err error
 		encoded, err = storedcall.Append(encoded, lateCall(call))
-		if err != nil || len(encoded) > durable.MaxIntentBytes {
-			return durable.Intent{}
+		if err != nil || len(encoded) > limiter.MaxIntentBytes {
+			return limiter.Intent{}
 		}
 	}
-	return durable.Intent{DueAt: deadline + int64(timing.IntentGrace), Calls: string(encoded)}
+	return limiter.Intent{DueAt: deadline + int64(timing.IntentGrace), Calls: string(encoded)}
 }
 
 // lateCall returns what a completion sends in place of call: a Settle, a Refund that probes, or a Confirm.
@@ -47,7 +46,7 @@ func lateCall(call *limiter.Call) *limiter.Call {
 }
 
 // callsOf returns the late calls of an intent, or nil if it is malformed.
-func callsOf(in durable.Intent) (calls []limiter.Call) {
+func callsOf(in limiter.Intent) (calls []limiter.Call) {
 	for r := (&codec.Reader{Rest: []byte(in.Calls)}); len(r.Rest) > 0; {
 		call := storedcall.Read(r)
 		if r.Bad || call.Stamp == nil || len(call.Charges) == 0 {

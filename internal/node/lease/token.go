@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -119,7 +118,7 @@ func decodeHolding(b []byte) (h *holding, ok bool) {
 		}
 		for range n {
 			l := &limiter.Limit{Algorithm: limiter.Concurrency}
-			c := limiter.Charge{Limit: l, Tag: d.Uint64(), Cost: 1, Group: fairmemory.Group(p.policy)}
+			c := limiter.Charge{Limit: l, Tag: d.Uint64(), Cost: 1, Group: limiter.Group(p.policy)}
 			l.Count = int64(d.Uvarint())
 			l.Period = time.Duration(d.Uvarint())
 			p.charges = append(p.charges, c)

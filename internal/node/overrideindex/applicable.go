@@ -3,9 +3,9 @@ package overrideindex
 import (
 	"net/netip"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/policyset"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // Applicable returns a policy's overrides for any of the fingerprints, and then those of the networks that
@@ -16,7 +16,7 @@ func (ix *Index) Applicable(policyName string, fingerprints []limiter.Subject, c
 		return nil
 	}
 	found := ix.find(policyName, fingerprints)
-	client = nat64.Unmap(client)
+	client = ipnet.Unmap(client)
 	for _, c := range t.byPolicy[policyName].sizes {
 		if c.size.addressBits == client.BitLen() {
 			network := networkSubject(ix.identity, policyName, netip.PrefixFrom(client, c.size.prefixBits).Masked())
@@ -33,7 +33,7 @@ func (ix *Index) InlinePolicies() (names []string) {
 		return nil
 	}
 	for name := range t.byPolicy {
-		if policyset.IsInline(name) {
+		if policy.IsInline(name) {
 			names = append(names, name)
 		}
 	}

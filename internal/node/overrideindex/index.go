@@ -9,7 +9,6 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -105,7 +104,7 @@ func (ix *Index) newEntryLocked(record *overrides.Override) *Entry {
 
 func (r *Entry) compile(set *policy.Set) {
 	r.compiled = nil
-	if policyset.IsInline(r.value.Policy) {
+	if policy.IsInline(r.value.Policy) {
 		// Each check compiles the override again, for the limits that it brings.
 		inline, _ := (&policy.Inline{Name: r.value.Policy}).Set() // nil if the name is invalid
 		set = cmp.Or(inline, set)

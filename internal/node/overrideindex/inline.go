@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,7 +18,7 @@ func Fingerprint(identity cluster.Identity, policyName, key string) limiter.Subj
 
 // recordSubject returns the subject of the record that overrides s, and is not a layer.
 func (ix *Index) recordSubject(policyName string, s limiter.Subject) limiter.Subject {
-	if !policyset.IsInline(policyName) {
+	if !policy.IsInline(policyName) {
 		return s
 	}
 	return ix.identity.Subject(policyName, s.String())

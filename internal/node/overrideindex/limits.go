@@ -3,7 +3,6 @@ package overrideindex
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/limitforms"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -53,7 +52,7 @@ func (ix *Index) networksLocked(policyName string) networkSummary {
 		}
 	}
 	slices.SortFunc(withLimits, ByKey) // so that all nodes choose the same
-	forms := limitforms.NewList(maxNetworkSizes)
+	forms := limiter.NewLimitForms(maxNetworkSizes)
 	for _, r := range withLimits {
 		forms.Add(r.Limits()...)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -98,7 +98,7 @@ func (t *snapshot) findByNetwork(policyName string, client netip.Addr, maxBits i
 	if keys == nil {
 		return nil
 	}
-	client = nat64.Unmap(client)
+	client = ipnet.Unmap(client)
 	for _, c := range keys.sizes {
 		if c.size.addressBits != client.BitLen() || c.size.prefixBits > maxBits {
 			continue

@@ -10,7 +10,6 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -65,13 +64,13 @@ type saltedReset struct {
 
 // Scope returns the scope of a policy's counters after r. Concurrent resets can share a generation, so
 // that neither deletes the counters of the other.
-func (r Reset) Scope(policyName string) durable.Scope {
-	return durable.Scope{Policy: xxhash.Sum64String(policyName), Generation: r.Counter}
+func (r Reset) Scope(policyName string) limiter.CounterScope {
+	return limiter.CounterScope{Policy: xxhash.Sum64String(policyName), Generation: r.Counter}
 }
 
 // Scope returns the current scope of a policy's counters. Call it after Salt: if a reset comes in
 // between, a dead counter is then kept, whereas the other order would have a live one deleted.
-func (ix *Index) Scope(policyName string) durable.Scope {
+func (ix *Index) Scope(policyName string) limiter.CounterScope {
 	var latest Reset
 	if salts := ix.salts.Load(); salts != nil {
 		latest = (*salts)[policyName].Reset

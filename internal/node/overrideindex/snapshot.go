@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -54,7 +53,7 @@ func (r *Entry) Subject() limiter.Subject { return r.subjects()[0] }
 // subjects are the names of the override's key, its fingerprint first. The subject of a
 // layer's record, or of an inline policy's, is not among them.
 func (r *Entry) subjects() []limiter.Subject {
-	if (r.Override.Layer || policyset.IsInline(r.value.Policy)) && len(r.value.Also) > 0 {
+	if (r.Override.Layer || policy.IsInline(r.value.Policy)) && len(r.value.Also) > 0 {
 		return r.value.Also
 	}
 	return append([]limiter.Subject{r.Record.Subject}, r.value.Also...)
@@ -62,7 +61,7 @@ func (r *Entry) subjects() []limiter.Subject {
 
 // Limits returns each form that the override's limits have in the policy and its tiers.
 func (r *Entry) Limits() []limiter.Limit {
-	if policyset.IsInline(r.value.Policy) {
+	if policy.IsInline(r.value.Policy) {
 		return r.Override.Limits
 	}
 	return r.compiled.Limits()

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 // The pause between polls doubles from firstPoll to lastPoll.
@@ -107,7 +107,7 @@ func call(ctx context.Context, peer clustertypes.Peer, service string, request [
 		body := answer[1:]
 		switch status {
 		case statusRunning:
-			if err := delay.Wait(ctx, pause); err != nil {
+			if err := sched.Wait(ctx, pause); err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 			}
 			// The peer has the request now, so later messages only ask for its result.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 const (
@@ -34,7 +34,7 @@ func (x *Exchange) client(ctx context.Context, name string) clustertypes.Peer {
 		return nil
 	}
 	for !s.peer.Reachable() && time.Since(s.opened) < connectWithin {
-		if delay.Wait(ctx, lastPoll) != nil {
+		if sched.Wait(ctx, lastPoll) != nil {
 			break
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/delay"
+	"github.com/murmurate/murmurate/internal/base/sched"
 )
 
 const (
@@ -58,7 +58,7 @@ func (x *Exchange) probe(ctx context.Context, member string, near, timeout time.
 		if took <= near {
 			break
 		}
-		if delay.Wait(ctx, probePause) != nil {
+		if sched.Wait(ctx, probePause) != nil {
 			return nil
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -33,7 +31,7 @@ func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 	flags := codec.FlagIf(c.Conserve, flagConserve)
 	if c.Stamp != nil {
 		flags |= flagStamp | codec.FlagIf(c.Stamp.Recorded, flagRecorded)
-		flags |= codec.FlagIf(c.Stamp.Listing != durable.Listing{}, flagListing)
+		flags |= codec.FlagIf(c.Stamp.Listing != limiter.Listing{}, flagListing)
 	}
 	b = append(b, byte(c.Op), flags)
 	for _, pair := range [...]id{c.Subject, c.ID, c.Receipt, c.Lease, c.Hold} {
@@ -76,10 +74,10 @@ func Read(r *codec.Reader) limiter.Call {
 	var group uint32 // not stored, because the stamp names the policy
 	if flags&flagStamp != 0 {
 		c.Stamp = readStamp(r)
-		group = fairmemory.GroupOfHash(c.Stamp.Scope.Policy)
+		group = limiter.GroupOfHash(c.Stamp.Scope.Policy)
 		c.Stamp.Recorded = flags&flagRecorded != 0
 		if flags&flagListing != 0 {
-			c.Stamp.Listing = durable.Listing{Key: readString(r), Keep: r.Varint(), Salt: uint64(r.Varint())}
+			c.Stamp.Listing = limiter.Listing{Key: readString(r), Keep: r.Varint(), Salt: uint64(r.Varint())}
 		}
 	}
 	for range r.Uint8() {
@@ -96,12 +94,12 @@ func Read(r *codec.Reader) limiter.Call {
 	return c
 }
 
-func readTransfer(r *codec.Reader, charges int) *durable.Adjustment {
-	a := new(durable.Adjustment)
+func readTransfer(r *codec.Reader, charges int) *limiter.Adjustment {
+	a := new(limiter.Adjustment)
 	for range charges {
 		a.Units = append(a.Units, r.Varint())
 	}
-	a.Transfer = durable.ReadTransfer(r, charges)
+	a.Transfer = limiter.ReadTransfer(r, charges)
 	return a
 }
 
@@ -134,7 +132,7 @@ func readID(r *codec.Reader) id {
 	return id{Hi: r.Uint64(), Lo: r.Uint64()}
 }
 
-func appendStamp(b []byte, s *durable.Stamp) []byte {
+func appendStamp(b []byte, s *limiter.Stamp) []byte {
 	b = codec.AppendWords(b, s.Ticket.Slot, s.Ticket.Number, s.Scope.Policy, s.Scope.Generation)
 	b = binary.AppendVarint(b, s.CheckedAt)
 	b = appendString(b, s.Label)
@@ -144,13 +142,13 @@ func appendStamp(b []byte, s *durable.Stamp) []byte {
 	return codec.AppendVarints(b, s.Estimates...)
 }
 
-func readStamp(r *codec.Reader) *durable.Stamp {
-	s := &durable.Stamp{
-		Ticket:    durable.Ticket{Slot: r.Uint64(), Number: r.Uint64()},
-		Scope:     durable.Scope{Policy: r.Uint64(), Generation: r.Uint64()},
+func readStamp(r *codec.Reader) *limiter.Stamp {
+	s := &limiter.Stamp{
+		Ticket:    limiter.Ticket{Slot: r.Uint64(), Number: r.Uint64()},
+		Scope:     limiter.CounterScope{Policy: r.Uint64(), Generation: r.Uint64()},
 		CheckedAt: r.Varint(),
 		Label:     readString(r),
-		Intent:    durable.Intent{DueAt: r.Varint(), Calls: readString(r)},
+		Intent:    limiter.Intent{DueAt: r.Varint(), Calls: readString(r)},
 	}
 	for range r.Uint8() {
 		s.Estimates = append(s.Estimates, r.Varint())

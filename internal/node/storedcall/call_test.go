@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/internal/testkit/fieldtest"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -14,7 +13,7 @@ func TestEveryFieldOfACallIsStored(t *testing.T) {
 	t.Parallel()
 	call := fieldtest.Filled[limiter.Call]()
 	call.Op = limiter.Settle
-	call.Charges[0].Group = fairmemory.GroupOfHash(call.Stamp.Scope.Policy)
+	call.Charges[0].Group = limiter.GroupOfHash(call.Stamp.Scope.Policy)
 
 	const (
 		otherOperation = "no Confirm, Settle or Refund of a durable limit needs it"

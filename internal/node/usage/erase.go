@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -93,7 +93,7 @@ func (s *Service) scrubFiles(ctx context.Context) {
 				continue
 			}
 		}
-		if delay.Wait(ctx, scrubDelay) != nil {
+		if sched.Wait(ctx, scrubDelay) != nil {
 			return
 		}
 		s.node.Directory.CompactSoon()

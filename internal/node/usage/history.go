@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -88,7 +87,7 @@ func (h *limitHistory) describe(p *ledger.UsagePeriod, now int64) *ledger.LimitD
 // dates returns the query's date in the time zone of p.
 func (h *limitHistory) dates(p *ledger.UsagePeriod, zones *zoneDates) span {
 	// A billing cycle is in UTC, whatever zone its limit has. A period that was open before its key got the cycle is not.
-	if begins, isCycle := billinganchor.Of(int(p.Anchor)); isCycle && beginsDay(p.End, time.UTC, begins.Time) {
+	if begins, isCycle := limiter.CycleOf(int(p.Anchor)); isCycle && beginsDay(p.End, time.UTC, begins.Time) {
 		return zones.get("UTC").dates
 	}
 	during := h.versionsDuring(p)

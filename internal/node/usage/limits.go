@@ -7,7 +7,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -39,7 +38,7 @@ func Retention(set *policy.Set) ledger.Retention {
 	}
 	for _, p := range set.Policies() {
 		forms := set.LimitSummary(p.Name).Forms
-		keep := policyset.KeepUsage(&p, forms)
+		keep := policy.KeepUsage(&p, forms)
 		var limits []ledger.LimitDescription
 		for _, l := range durableLimits(&p, forms) {
 			limits = append(limits, descriptionOf(&l))
@@ -49,7 +48,7 @@ func Retention(set *policy.Set) ledger.Retention {
 		if len(limits) > 0 {
 			hash := overrideindex.Reset{}.Scope(p.Name).Policy
 			r.Policies[hash] = ledger.NewDescription(keep, limits...)
-			r.Billed[hash] = slices.ContainsFunc(forms, policyset.BillsPeriods)
+			r.Billed[hash] = slices.ContainsFunc(forms, policy.BillsPeriods)
 		}
 	}
 	return r
@@ -62,7 +61,7 @@ func longestPeriod(l *limiter.Limit) time.Duration { return l.Period + l.Period/
 func isBilled(p *policy.Policy, forms []limiter.Limit, l *limiter.Limit) bool {
 	return slices.ContainsFunc(forms, func(form limiter.Limit) bool {
 		own := p.LimitNamed(form.Name)
-		if own == nil || !policyset.BillsPeriods(form) {
+		if own == nil || !policy.BillsPeriods(form) {
 			return false
 		}
 		form.Name = cmp.Or(own.Name, p.Name)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/background"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
@@ -93,7 +93,7 @@ func (s *selection) publicRows(ctx context.Context, rows []row, form keyForm, ho
 	page := usagelist.NewRows(ctx, len(rows))[:0]
 	var ids strings.Builder // one allocation for the whole page
 	ids.Grow(len(rows) * len(ledger.RowID{}))
-	var pacer background.Pacer
+	var pacer sched.Pacer
 	for _, r := range rows {
 		pacer.Pace()
 		id := r.id(s.Scope.Policy)
@@ -119,7 +119,7 @@ func (s *Service) readRows(ctx context.Context, q *readRequest, due []int, memor
 		if err != nil {
 			return nil, nil, err
 		}
-		var pacer background.Pacer
+		var pacer sched.Pacer
 		for _, partition := range partitions {
 			pacer.Pace()
 			rows = append(rows, partition...)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -63,7 +62,7 @@ func (s *Service) newSelection(ctx context.Context, set *policy.Set, q *policy.U
 	if err := s.checkLimitName(ctx, q, limits); err != nil {
 		return nil, err
 	}
-	keep := policyset.KeepUsage(p, forms)
+	keep := policy.KeepUsage(p, forms)
 	selected := &selection{
 		Salt: s.node.Overrides.Salt(p.Name), Scope: s.node.Overrides.Scope(p.Name), Keep: keep, StoreKeys: p.StoreKeys,
 		At: began, Period: q.Period, LimitName: q.LimitName, Sort: q.Sort, OnlyExcess: q.OnlyExcess, EndedSince: q.EndedSince,

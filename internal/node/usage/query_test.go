@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -38,7 +37,7 @@ func TestPeriodsFollowTheBillingDay(t *testing.T) {
 		{limiter.Month, 31, "UTC", "2026-02", "02-28"},
 		{limiter.Month, 1, "Asia/Tokyo", "2026-11", "11-01"},
 		{limiter.Month, 1, "Asia/Tokyo", "2026-10-31T15:00:00Z", "11-01"},
-		{limiter.Month, billinganchor.Start{Month: time.May, Day: 1}.Anchor(), "America/New_York", "2026-11", "10-31"}, // 1 November in UTC
+		{limiter.Month, limiter.CycleStart{Month: time.May, Day: 1}.Anchor(), "America/New_York", "2026-11", "10-31"}, // 1 November in UTC
 		{limiter.Week, 1, "UTC", "2026-10", "10-05 10-12 10-19 10-26"},
 		{limiter.Quarter, 1, "UTC", "2026-08", "07-01"},
 		{limiter.Day, 0, "America/Santiago", "2026-09-06", "09-06"}, // which has no midnight

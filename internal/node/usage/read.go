@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/background"
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
 	"github.com/murmurate/murmurate/limiter"
@@ -79,7 +79,7 @@ type reader struct {
 	terms map[terms]*terms
 	rows  []row
 	out   encoder
-	pacer background.Pacer
+	pacer sched.Pacer
 
 	// survivors has, by tag, the start of the partition's oldest period that had no keep_usage.
 	survivors map[uint64]int64

@@ -3,8 +3,8 @@ package usage
 import (
 	"encoding/binary"
 
-	"github.com/murmurate/murmurate/internal/base/background"
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -100,7 +100,7 @@ func (a *answers) reset() {
 }
 
 func (a *answers) add(response []byte) error {
-	var pacer background.Pacer
+	var pacer sched.Pacer
 	d := decoder{Reader: codec.Reader{Rest: response}}
 	for len(d.Rest) > 0 {
 		pacer.Pace()

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -13,7 +12,7 @@ import (
 
 // selection is a query in the form that an owner needs. It has no key.
 type selection struct {
-	Scope  durable.Scope
+	Scope  limiter.CounterScope
 	Salt   uint64
 	Resets ledger.Resets
 	// Limits is empty if the policy no longer has a durable limit.

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
-	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -98,7 +98,7 @@ func retry(ctx context.Context, step func() error) error {
 		if err == nil || time.Now().After(giveUp) {
 			return err
 		}
-		if delay.Wait(ctx, retryPause) != nil {
+		if sched.Wait(ctx, retryPause) != nil {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/wire"
 )
@@ -27,7 +27,7 @@ func TestBulkBatchesWaitUndecodedAndLast(t *testing.T) {
 			b.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if _, err = io.ReadAll(r.Body); err == nil {
 					decoded.Add(1)
-					waited = callertimeout.Context(r).Value(admission.AlreadyWaited{})
+					waited = callertimeout.Context(r).Value(overload.AlreadyWaited{})
 					time.Sleep(200 * time.Millisecond)
 				}
 			}), "").ServeHTTP(httptest.NewRecorder(), r)

@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/access"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
@@ -33,7 +33,7 @@ type front struct {
 	budget    *budget.Budget     // of HTTP and the services
 	tokens    atomic.Pointer[access.Table]
 	// queue is nil until the node has started.
-	queue   atomic.Pointer[admission.Queue]
+	queue   atomic.Pointer[overload.Queue]
 	running sync.WaitGroup
 	failed  chan error // delivers the first listener that broke
 	log     *slog.Logger

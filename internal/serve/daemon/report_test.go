@@ -6,8 +6,8 @@ import (
 	"github.com/murmurate/murmurate/internal/node"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/policy"
 )
 
 func TestReportDoesNotAllocate(t *testing.T) {
@@ -15,7 +15,7 @@ func TestReportDoesNotAllocate(t *testing.T) {
 		t.Skip("the race detector allocates")
 	}
 	engine := (*node.Node)(startWith(t, testOptions(t, "top: {reveal_keys: true}")).Node()).Engine()
-	d := decide.Decision{Label: listenerlabel.Envoy("edge"), Limit: "user", Fingerprint: engine.Key(decide.NamespaceOf("envoy"), "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
+	d := decide.Decision{Label: policy.EnvoyLabel("edge"), Limit: "user", Fingerprint: engine.Key(decide.NamespaceOf("envoy"), "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
 	if n := testing.AllocsPerRun(1000, func() {
 		engine.ReportDuration(engine.Stopwatch(), 1)
 		engine.ReportOutcome(decide.Denied, d, d)

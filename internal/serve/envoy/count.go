@@ -11,10 +11,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // replyShare is the part of the caller's time, a quarter, that is kept for counting locally and
@@ -29,7 +29,7 @@ func (c *call) count(ctx context.Context) error {
 	if deadline, limited := ctx.Deadline(); limited {
 		c.pass.Deadline = deadline.Add(-time.Until(deadline) / replyShare)
 		// Envoy's deadline is often missed by a little, and by default it admits a request after an error.
-		ctx = load.WithPriority(ctx, load.Available)
+		ctx = overload.WithPriority(ctx, overload.Available)
 	}
 	defer c.pass.Release()
 	if err := c.awaitTurn(ctx); err != nil {
@@ -71,7 +71,7 @@ func (c *call) has(t treatment) bool {
 func (c *call) addToCounters(ctx context.Context) error {
 	for i := range c.descriptors {
 		if d := &c.descriptors[i]; d.treatment == byCounter {
-			c.commands = append(c.commands, decide.Command{Key: d.key, Group: d.group, Op: d.op()})
+			c.commands = append(c.commands, decide.Command{Key: d.key, Group: d.group, CounterOp: d.op()})
 		}
 	}
 	c.engine.Count(ctx, limiter.OriginEnvoy, &c.pass, c.commands)
@@ -101,12 +101,12 @@ func (c *call) addToCounters(ctx context.Context) error {
 }
 
 // op returns the operation on d's plain counter.
-func (d *descriptor) op() counter.Op {
+func (d *descriptor) op() keyspace.CounterOp {
 	if d.cost == 0 {
-		return counter.Op{Kind: counter.Get}
+		return keyspace.CounterOp{Kind: keyspace.OpGet}
 	}
-	op := counter.Op{
-		Kind: counter.Add, Flags: counter.Bounded | counter.Saturate | counter.IfNoExpiry,
+	op := keyspace.CounterOp{
+		Kind: keyspace.OpAdd, Flags: keyspace.Bounded | keyspace.Saturate | keyspace.IfNoExpiry,
 		Value: d.cost, Max: math.MaxInt64, Expiry: d.window.expiry(), DenyFrom: int64(d.amount) + 1,
 	}
 	if d.refund {

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/murmurate/murmurate/internal/access"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/serve/budget"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // maxErrorLength bounds the parser's message, which quotes the input.

@@ -9,7 +9,7 @@ import (
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -23,7 +23,7 @@ func (c *call) awaitTurn(ctx context.Context) error {
 		}
 	}
 	err := c.engine.Admit(ctx, limiter.OriginEnvoy, &c.pass)
-	if !errors.Is(err, admission.ErrOverloaded) {
+	if !errors.Is(err, overload.ErrOverloaded) {
 		return err
 	}
 

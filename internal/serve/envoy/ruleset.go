@@ -1,8 +1,8 @@
 package envoy
 
 import (
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // ruleSet is a rules.Set with the label of each domain, so that a call need not build it.
@@ -19,7 +19,7 @@ func newRuleSet(set *rules.Set) *ruleSet {
 	}
 	domains := make(map[string]domain)
 	for _, d := range set.Domains() {
-		domains[d.Name()] = domain{d, listenerlabel.Envoy(d.Label())}
+		domains[d.Name()] = domain{d, policy.EnvoyLabel(d.Label())}
 	}
 	return &ruleSet{domains}
 }
@@ -33,5 +33,5 @@ func (r *ruleSet) domain(name string) domain {
 			return d
 		}
 	}
-	return domain{label: listenerlabel.EnvoyUnknown}
+	return domain{label: policy.LabelEnvoyUnknown}
 }

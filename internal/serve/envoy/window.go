@@ -6,9 +6,9 @@ import (
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // wireUnits maps a rules.Unit to Envoy's.
@@ -52,11 +52,11 @@ func (w window) id() uint64 {
 }
 
 // expiry ends a plain counter with the window.
-func (w window) expiry() counter.Expiry {
+func (w window) expiry() keyspace.Expiry {
 	if w.calendar {
-		return counter.Expiry{When: counter.MonthEnd}
+		return keyspace.Expiry{When: keyspace.ExpireAtMonthEnd}
 	}
-	return counter.Expiry{When: counter.WindowEnd, Millis: w.length().Milliseconds()}
+	return keyspace.Expiry{When: keyspace.ExpireAtWindowEnd, Millis: w.length().Milliseconds()}
 }
 
 // limit returns the limit that has the same windows.

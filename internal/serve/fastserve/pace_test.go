@@ -15,7 +15,7 @@ import (
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -53,7 +53,7 @@ func TestOtherSocketsDoNotWaitBehindInvalidRequests(t *testing.T) {
 
 	poller := sched.NewPoller()
 	defer poller.Close()
-	queue := admission.New(admission.Options{Processors: 1, Deadline: time.Second, MaxWaiting: 1, Poll: poller.Wait})
+	queue := overload.NewQueue(overload.QueueOptions{Processors: 1, Deadline: time.Second, MaxWaiting: 1, Poll: poller.Wait})
 	l := testkit.Listen(t)
 	log := slog.New(slog.DiscardHandler)
 	s := New(l, Options{

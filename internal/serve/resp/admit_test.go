@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -39,7 +39,7 @@ func TestOverloadRefusesOnlyNewWork(t *testing.T) {
 		} {
 			began := time.Now()
 			p.expect(step[0], refusals.Replace(step[1]))
-			if took := time.Since(began); took < admission.MaxWait || took >= 2*admission.MaxWait {
+			if took := time.Since(began); took < overload.MaxWait || took >= 2*overload.MaxWait {
 				t.Errorf("%s took %v, want one wait in the queue", step[0], took)
 			}
 		}

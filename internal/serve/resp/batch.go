@@ -4,10 +4,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // batch is the commands of one connection that are counted and answered together. Connections
@@ -161,7 +161,7 @@ func (b *batch) add(args []string) protocol.Failure {
 	if f == "" {
 		c.Key = b.conn.subject(keys[0])
 		c.MaxLife = b.conn.server.maxLife.Load()
-		c.Database = counter.DatabaseOf(b.conn.database)
+		c.Database = keyspace.DatabaseOf(b.conn.database)
 		if len(b.tasks.list) > 0 && b.tasks.use(c.Key) {
 			f = needsValue // an operation would overtake that task
 		}

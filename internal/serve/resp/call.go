@@ -3,10 +3,9 @@ package resp
 import (
 	"math"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // call is the context of a command that both clients and scripts can send.
@@ -45,8 +44,8 @@ type (
 const needsValue protocol.Failure = "needs a value"
 
 // apply ends a handler with an operation on its key.
-func (c *call) apply(op counter.Op, reply replyFunc) protocol.Failure {
-	c.Op = op
+func (c *call) apply(op keyspace.CounterOp, reply replyFunc) protocol.Failure {
+	c.CounterOp = op
 	c.reply = reply
 	if c.value == nil {
 		return ""
@@ -56,7 +55,7 @@ func (c *call) apply(op counter.Op, reply replyFunc) protocol.Failure {
 
 func (c *call) applyToValue() protocol.Failure {
 	v := c.value
-	adds := c.Kind == counter.Add || c.Kind == counter.Throttle
+	adds := c.Kind == keyspace.OpAdd || c.Kind == keyspace.OpThrottle
 	switch {
 	case isCollection(v) && (adds || c.command.flags&stringsOnly != 0):
 		return protocol.ErrWrongType
@@ -70,9 +69,9 @@ func (c *call) applyToValue() protocol.Failure {
 	c.before = *v
 	state, c.Result = c.Apply(state, c.now)
 	switch {
-	case !c.Result.Applied || c.Kind == counter.Get:
+	case !c.Result.Applied || c.Kind == keyspace.OpGet:
 		return c.reply(c)
-	case c.Kind == counter.Expire && c.Result.TTL != counter.Missing:
+	case c.Kind == keyspace.OpExpire && c.Result.TTL != keyspace.MissingCounter:
 		v.Expires = state.Expires
 		v.End = state.End
 	default:

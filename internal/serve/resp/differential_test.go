@@ -17,8 +17,8 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -222,7 +222,7 @@ func sameReply(got, want string, tolerance int64) bool {
 		}
 		g, _ := strconv.ParseInt(got[1:], 10, 64)
 		w, _ := strconv.ParseInt(want[1:], 10, 64)
-		return g == w || (min(g, w) > 1000 && max(g, w) < counter.MaxExpiry && max(g-w, w-g) <= tolerance)
+		return g == w || (min(g, w) > 1000 && max(g, w) < keyspace.MaxExpiry && max(g-w, w-g) <= tolerance)
 	})
 }
 

@@ -4,24 +4,23 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // timeUnit says how a command means a time.
 type timeUnit struct {
-	when   counter.When
+	when   keyspace.When
 	millis int64
 }
 
 var (
-	inSeconds = timeUnit{counter.After, 1000}
-	inMillis  = timeUnit{counter.After, 1}
-	atSecond  = timeUnit{counter.At, 1000}
-	atMilli   = timeUnit{counter.At, 1}
+	inSeconds = timeUnit{keyspace.ExpireAfter, 1000}
+	inMillis  = timeUnit{keyspace.ExpireAfter, 1}
+	atSecond  = timeUnit{keyspace.ExpireAt, 1000}
+	atMilli   = timeUnit{keyspace.ExpireAt, 1}
 
-	forever = counter.Expiry{When: counter.Never}
+	forever = keyspace.Expiry{When: keyspace.ExpireNever}
 )
 
 func errExpireTime(cmd *command) protocol.Failure {
@@ -29,20 +28,20 @@ func errExpireTime(cmd *command) protocol.Failure {
 }
 
 // parse reads a time, which must fit in an int64 as Unix ms.
-func (u timeUnit) parse(cmd *command, text string) (counter.Expiry, protocol.Failure) {
+func (u timeUnit) parse(cmd *command, text string) (keyspace.Expiry, protocol.Failure) {
 	n, ok := protocol.ParseInt(text)
 	if !ok {
-		return counter.Expiry{}, protocol.ErrInteger
+		return keyspace.Expiry{}, protocol.ErrInteger
 	}
 	ms, ok := multiply(n, u.millis)
-	if !ok || (u.when == counter.After && ms > counter.MaxExpiry && ms > math.MaxInt64-time.Now().UnixMilli()) {
-		return counter.Expiry{}, errExpireTime(cmd)
+	if !ok || (u.when == keyspace.ExpireAfter && ms > keyspace.MaxExpiry && ms > math.MaxInt64-time.Now().UnixMilli()) {
+		return keyspace.Expiry{}, errExpireTime(cmd)
 	}
-	return counter.Expiry{When: u.when, Millis: ms}, ""
+	return keyspace.Expiry{When: u.when, Millis: ms}, ""
 }
 
 // positive is parse for the commands that refuse 0 and less.
-func (u timeUnit) positive(cmd *command, text string) (counter.Expiry, protocol.Failure) {
+func (u timeUnit) positive(cmd *command, text string) (keyspace.Expiry, protocol.Failure) {
 	e, f := u.parse(cmd, text)
 	if f == "" && e.Millis <= 0 {
 		f = errExpireTime(cmd)
@@ -88,7 +87,7 @@ func (o *expiryOption) read(args []string, keyword string) (rest []string, ok bo
 func (o *expiryOption) timed() bool { return o.unit != timeUnit{} }
 
 // resolve returns the expiry that was chosen, given what no option and the keyword mean.
-func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (counter.Expiry, protocol.Failure) {
+func (o *expiryOption) resolve(cmd *command, absent, keyword keyspace.Expiry) (keyspace.Expiry, protocol.Failure) {
 	switch {
 	case o.timed():
 		return o.unit.positive(cmd, o.time)
@@ -100,24 +99,24 @@ func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (co
 
 func expire(unit timeUnit) handler {
 	return func(c *call, args []string) protocol.Failure {
-		const comparisons = counter.IfLater | counter.IfEarlier
-		var conditions counter.Flags
+		const comparisons = keyspace.IfLater | keyspace.IfEarlier
+		var conditions keyspace.OpFlags
 		for _, option := range args[3:] {
 			switch {
 			case protocol.Is(option, "nx"):
-				conditions |= counter.IfNoExpiry
+				conditions |= keyspace.IfNoExpiry
 			case protocol.Is(option, "xx"):
-				conditions |= counter.IfExpiry
+				conditions |= keyspace.IfExpiry
 			case protocol.Is(option, "gt"):
-				conditions |= counter.IfLater
+				conditions |= keyspace.IfLater
 			case protocol.Is(option, "lt"):
-				conditions |= counter.IfEarlier
+				conditions |= keyspace.IfEarlier
 			default:
 				return protocol.Failure("ERR Unsupported option " + protocol.Clip(option))
 			}
 		}
 		switch {
-		case conditions&counter.IfNoExpiry != 0 && conditions != counter.IfNoExpiry:
+		case conditions&keyspace.IfNoExpiry != 0 && conditions != keyspace.IfNoExpiry:
 			return "ERR NX and XX, GT or LT options at the same time are not compatible"
 		case conditions&comparisons == comparisons:
 			return "ERR GT and LT options at the same time are not compatible"
@@ -126,12 +125,12 @@ func expire(unit timeUnit) handler {
 		if f != "" {
 			return f
 		}
-		return c.apply(counter.Op{Kind: counter.Expire, Flags: conditions, Expiry: when}, replyApplied)
+		return c.apply(keyspace.CounterOp{Kind: keyspace.OpExpire, Flags: conditions, Expiry: when}, replyApplied)
 	}
 }
 
 func persist(c *call, _ []string) protocol.Failure {
-	return c.apply(counter.Op{Kind: counter.Expire, Flags: counter.IfExpiry, Expiry: forever}, replyApplied)
+	return c.apply(keyspace.CounterOp{Kind: keyspace.OpExpire, Flags: keyspace.IfExpiry, Expiry: forever}, replyApplied)
 }
 
 func getex(c *call, args []string) protocol.Failure {
@@ -143,12 +142,12 @@ func getex(c *call, args []string) protocol.Failure {
 			return protocol.ErrSyntax
 		}
 	}
-	when, f := expiry.resolve(c.command, counter.Expiry{}, forever)
+	when, f := expiry.resolve(c.command, keyspace.Expiry{}, forever)
 	if f == "" {
-		return c.apply(counter.Op{Kind: counter.Expire, Expiry: when}, replyBefore)
+		return c.apply(keyspace.CounterOp{Kind: keyspace.OpExpire, Expiry: when}, replyBefore)
 	}
 	// Redis looks at the time only if the key exists.
-	return c.apply(counter.Op{}, func(c *call) protocol.Failure {
+	return c.apply(keyspace.CounterOp{}, func(c *call) protocol.Failure {
 		if c.Result.Existed {
 			return f
 		}
@@ -166,7 +165,7 @@ func ttl(unit int64) handler {
 		c.out.Integer(left)
 		return ""
 	}
-	return func(c *call, _ []string) protocol.Failure { return c.apply(counter.Op{}, reply) }
+	return func(c *call, _ []string) protocol.Failure { return c.apply(keyspace.CounterOp{}, reply) }
 }
 
 // expiretime handles EXPIRETIME and PEXPIRETIME, which round as ttl does.
@@ -174,9 +173,9 @@ func expiretime(unit int64) handler {
 	return func(c *call, _ []string) protocol.Failure {
 		switch v := c.value; {
 		case v.Kind == keyspace.Missing:
-			c.out.Integer(counter.Missing)
+			c.out.Integer(keyspace.MissingCounter)
 		case !v.Expires:
-			c.out.Integer(counter.NoExpiry)
+			c.out.Integer(keyspace.NoExpiry)
 		default:
 			c.out.Integer((v.End + unit/2) / unit)
 		}

@@ -6,12 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -36,17 +35,17 @@ var partitionTags = sync.OnceValue(func() []uint64 {
 })
 
 func flushdb(b *batch, args []string) protocol.Failure {
-	return b.flush(args[1:], counter.DatabaseOf(b.conn.database), "command", "FLUSHDB", "database", b.conn.database)
+	return b.flush(args[1:], keyspace.DatabaseOf(b.conn.database), "command", "FLUSHDB", "database", b.conn.database)
 }
 
 func flushall(b *batch, args []string) protocol.Failure {
-	return b.flush(args[1:], counter.NoDatabase, "command", "FLUSHALL")
+	return b.flush(args[1:], keyspace.NoDatabase, "command", "FLUSHALL")
 }
 
 // flush sends a program to each partition, rather than a message to each node. Like a DEL, it then
 // follows handoffs and failovers, and reaches the replicas in order with other writes.
 // attrs describe the command in the audit log.
-func (b *batch) flush(options []string, database counter.Database, attrs ...any) protocol.Failure {
+func (b *batch) flush(options []string, database keyspace.Database, attrs ...any) protocol.Failure {
 	if !validFlushOptions(options) {
 		return protocol.ErrSyntax
 	}

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -43,7 +43,7 @@ func TestFlushNeedsATokenAndSparesOtherCounters(t *testing.T) {
 	const token = "a-check-token-that-is-long-enough"
 	bubble(t, Options{Tokens: access.ShortForms(nil, []string{token})}, func(t *testing.T, s *Server, l *pipes, p *peer) {
 		countForEnvoy := func() int64 {
-			add := []decide.Command{{Key: s.options.Engine.Key(decide.NamespaceOf("envoy"), "k"), Op: counter.Op{Kind: counter.Add, Value: 1}}}
+			add := []decide.Command{{Key: s.options.Engine.Key(decide.NamespaceOf("envoy"), "k"), CounterOp: keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1}}}
 			s.options.Engine.Count(t.Context(), limiter.OriginEnvoy, new(decide.Pass), add)
 			return add[0].Result.Value
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func addSeeds(f *testing.F) {

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // maxNotices bounds the bytes in which a script's problems are reported to the receiving node.

@@ -4,15 +4,14 @@ import (
 	"math"
 	"math/big"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // increx reports the first of several errors in the same order as Redis.
 func increx(c *call, args []string) protocol.Failure {
-	op := counter.Op{Kind: counter.Add, Value: 1, Min: math.MinInt64, Max: math.MaxInt64}
+	op := keyspace.CounterOp{Kind: keyspace.OpAdd, Value: 1, Min: math.MinInt64, Max: math.MaxInt64}
 	var (
 		by, low, high *string
 		expiry        expiryOption
@@ -46,10 +45,10 @@ func increx(c *call, args []string) protocol.Failure {
 			if float.by.IsInf() {
 				return "ERR BYFLOAT increment cannot be Infinity"
 			}
-		case protocol.Is(option, "saturate") && op.Flags&counter.Saturate == 0:
-			op.Flags |= counter.Saturate
-		case protocol.Is(option, "enx") && op.Flags&counter.IfNoExpiry == 0:
-			op.Flags |= counter.IfNoExpiry
+		case protocol.Is(option, "saturate") && op.Flags&keyspace.Saturate == 0:
+			op.Flags |= keyspace.Saturate
+		case protocol.Is(option, "enx") && op.Flags&keyspace.IfNoExpiry == 0:
+			op.Flags |= keyspace.IfNoExpiry
 		case expiry.given:
 			return protocol.ErrSyntax
 		default:
@@ -58,7 +57,7 @@ func increx(c *call, args []string) protocol.Failure {
 				return protocol.ErrSyntax
 			}
 		}
-		if op.Flags&counter.IfNoExpiry != 0 && expiry.given && !expiry.timed() {
+		if op.Flags&keyspace.IfNoExpiry != 0 && expiry.given && !expiry.timed() {
 			return protocol.ErrSyntax
 		}
 	}
@@ -71,10 +70,10 @@ func increx(c *call, args []string) protocol.Failure {
 	if f != "" {
 		return f
 	}
-	if op.Flags&counter.IfNoExpiry != 0 && !expiry.given {
+	if op.Flags&keyspace.IfNoExpiry != 0 && !expiry.given {
 		return "ERR ENX flag requires an expiration"
 	}
-	op.Expiry, f = expiry.resolve(c.command, counter.Expiry{}, forever)
+	op.Expiry, f = expiry.resolve(c.command, keyspace.Expiry{}, forever)
 	switch {
 	case f != "":
 		return f
@@ -86,7 +85,7 @@ func increx(c *call, args []string) protocol.Failure {
 
 const errBounds protocol.Failure = "ERR LBOUND can't be greater than UBOUND"
 
-func setBounds(op *counter.Op, low, high *string) protocol.Failure {
+func setBounds(op *keyspace.CounterOp, low, high *string) protocol.Failure {
 	var ok bool
 	if low != nil {
 		op.Min, ok = protocol.ParseInt(*low)
@@ -104,15 +103,15 @@ func setBounds(op *counter.Op, low, high *string) protocol.Failure {
 		return errBounds
 	}
 	if low != nil || high != nil {
-		op.Flags |= counter.Bounded
+		op.Flags |= keyspace.Bounded
 	}
 	return ""
 }
 
 func replyIncrex(c *call) protocol.Failure {
-	op := &c.Op
+	op := &c.CounterOp
 	r := &c.Result
-	if !r.Applied && op.Flags&counter.Saturate != 0 {
+	if !r.Applied && op.Flags&keyspace.Saturate != 0 {
 		return "ERR applied increment would overflow"
 	}
 	applied := r.Value - r.Before
@@ -153,7 +152,7 @@ func (n *floatIncrement) setBounds(low, high *string) protocol.Failure {
 }
 
 // apply ends the handler. op has the flags and the expiry.
-func (n *floatIncrement) apply(c *call, op counter.Op) protocol.Failure {
+func (n *floatIncrement) apply(c *call, op keyspace.CounterOp) protocol.Failure {
 	text := "0"
 	switch {
 	case c.value == nil:
@@ -172,7 +171,7 @@ func (n *floatIncrement) apply(c *call, op counter.Op) protocol.Failure {
 	}
 	sum, exact := n.addClamped(old)
 	c.denied = !exact
-	if c.denied && op.Flags&counter.Saturate == 0 {
+	if c.denied && op.Flags&keyspace.Saturate == 0 {
 		writeFloats(c.out, datatype.FormatLongDouble(old), "0")
 		return ""
 	}
@@ -181,7 +180,7 @@ func (n *floatIncrement) apply(c *call, op counter.Op) protocol.Failure {
 		return "ERR applied increment would be Infinity"
 	}
 	text = datatype.FormatLongDouble(sum)
-	return c.store(text, counter.Op{Flags: op.Flags, Expiry: op.Expiry}, func(c *call) protocol.Failure {
+	return c.store(text, keyspace.CounterOp{Flags: op.Flags, Expiry: op.Expiry}, func(c *call) protocol.Failure {
 		writeFloats(c.out, text, datatype.FormatLongDouble(applied))
 		return ""
 	})

@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // joinFunc replaces the replies for the n keys of a command, which begin at w.Buf[from], with
@@ -34,11 +33,11 @@ func joinOK(w *protocol.Writer, from, _ int) {
 }
 
 func exists(c *call, _ []string) protocol.Failure {
-	return c.apply(counter.Op{}, replyExisted)
+	return c.apply(keyspace.CounterOp{}, replyExisted)
 }
 
 func del(c *call, _ []string) protocol.Failure {
-	return c.apply(counter.Op{Kind: counter.Delete}, replyExisted)
+	return c.apply(keyspace.CounterOp{Kind: keyspace.OpDelete}, replyExisted)
 }
 
 func replyExisted(c *call) protocol.Failure {
@@ -72,7 +71,7 @@ func delex(c *call, args []string) protocol.Failure {
 var collectionNames = map[keyspace.Kind]string{keyspace.Hash: "hash", keyspace.List: "list", keyspace.Set: "set", keyspace.SortedSet: "zset"}
 
 func typeOf(c *call, _ []string) protocol.Failure {
-	return c.apply(counter.Op{}, func(c *call) protocol.Failure {
+	return c.apply(keyspace.CounterOp{}, func(c *call) protocol.Failure {
 		name := "none"
 		if isCollection(&c.before) {
 			name = collectionNames[c.before.Kind]

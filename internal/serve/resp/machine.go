@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/serve/resp/script"
 	"github.com/murmurate/murmurate/internal/serve/resp/scriptcache"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // The work of a run is counted in bytes that are scanned or copied.

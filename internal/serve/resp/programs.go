@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 const (
@@ -146,7 +145,7 @@ func (b *batch) build(p *keyspace.Program, first, spare int) bool {
 	p.Keys = p.Keys[:0]
 	p.Reply = p.Reply[:0]
 	p.MaxLife = b.conn.server.maxLife.Load()
-	p.Control = keyspace.Control{Database: counter.DatabaseOf(int(b.pending[first].database))}
+	p.Control = keyspace.Control{Database: keyspace.DatabaseOf(int(b.pending[first].database))}
 	if b.atomic && len(b.task(first).keys) > 0 {
 		p.Keys = append(p.Keys, b.conn.watched.keys...)
 		p.Versions = b.conn.watched.versions

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/testcluster"
 )
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
@@ -129,9 +128,9 @@ func outcomeOf(failed, denied bool) decide.Outcome {
 
 // The labels of commands that are reported as decisions.
 const (
-	counterLabel  = listenerlabel.RedisCounter
-	throttleLabel = listenerlabel.RedisThrottle
-	scriptLabel   = listenerlabel.RedisScript
+	counterLabel  = policy.LabelRedisCounter
+	throttleLabel = policy.LabelRedisThrottle
+	scriptLabel   = policy.LabelRedisScript
 )
 
 // report notes who has answered a command. It adds one with a label to the decision metrics, the

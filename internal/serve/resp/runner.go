@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/internal/serve/resp/scriptcache"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func init() {

@@ -17,10 +17,10 @@ import (
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/base/socketerr"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -106,7 +106,7 @@ func (s *Server) runner() *runner { return s.options.Engine.Runner().(*runner) }
 // be unused. With 0, both are kept while there is room.
 func (s *Server) SetMaxLife(d time.Duration) {
 	if d <= 0 {
-		d = counter.Forever * time.Millisecond
+		d = keyspace.Forever * time.Millisecond
 	}
 	s.maxLife.Store(int64((d + time.Millisecond - 1) / time.Millisecond))
 }

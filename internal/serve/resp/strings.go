@@ -4,10 +4,9 @@ import (
 	"math"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // increment handles INCR and INCRBY, or with sign -1 DECR and DECRBY.
@@ -24,7 +23,7 @@ func increment(sign int64) handler {
 		case sign < 0 && by == math.MinInt64:
 			return "ERR decrement would overflow"
 		}
-		return c.apply(counter.Op{Kind: counter.Add, Value: sign * by}, replySum)
+		return c.apply(keyspace.CounterOp{Kind: keyspace.OpAdd, Value: sign * by}, replySum)
 	}
 }
 
@@ -37,11 +36,11 @@ func replySum(c *call) protocol.Failure {
 }
 
 func get(c *call, _ []string) protocol.Failure {
-	return c.apply(counter.Op{}, replyBefore)
+	return c.apply(keyspace.CounterOp{}, replyBefore)
 }
 
 func getdel(c *call, _ []string) protocol.Failure {
-	return c.apply(counter.Op{Kind: counter.Delete}, replyBefore)
+	return c.apply(keyspace.CounterOp{Kind: keyspace.OpDelete}, replyBefore)
 }
 
 // replyBefore writes the string that the operation found.
@@ -59,17 +58,17 @@ func replyBefore(c *call) protocol.Failure {
 
 func set(c *call, args []string) protocol.Failure {
 	var (
-		condition           counter.Flags
+		condition           keyspace.OpFlags
 		expiry              expiryOption
 		withGet             bool
 		comparison, operand string
 	)
 	for rest := args[3:]; len(rest) > 0; rest = rest[1:] {
 		switch option := rest[0]; {
-		case protocol.Is(option, "nx") && condition != counter.IfExists:
-			condition = counter.IfMissing
-		case protocol.Is(option, "xx") && condition != counter.IfMissing:
-			condition = counter.IfExists
+		case protocol.Is(option, "nx") && condition != keyspace.IfExists:
+			condition = keyspace.IfMissing
+		case protocol.Is(option, "xx") && condition != keyspace.IfMissing:
+			condition = keyspace.IfExists
 		case protocol.Is(option, "get"):
 			withGet = true
 		case compares(option) && len(rest) > 1 && condition == 0 && (comparison == "" || strings.EqualFold(comparison, option)):
@@ -86,7 +85,7 @@ func set(c *call, args []string) protocol.Failure {
 			}
 		}
 	}
-	when, f := expiry.resolve(c.command, forever, counter.Expiry{When: counter.Keep})
+	when, f := expiry.resolve(c.command, forever, keyspace.Expiry{When: keyspace.KeepExpiry})
 	if f != "" {
 		return f
 	}
@@ -100,9 +99,9 @@ func set(c *call, args []string) protocol.Failure {
 	case c.value != nil && isCollection(c.value) && (withGet || comparison != ""):
 		return protocol.ErrWrongType
 	case comparison != "" && !matches(c.value, comparison, operand):
-		condition = counter.IfMissing | counter.IfExists // never
+		condition = keyspace.IfMissing | keyspace.IfExists // never
 	}
-	return c.store(args[2], counter.Op{Flags: condition, Expiry: when}, reply)
+	return c.store(args[2], keyspace.CounterOp{Flags: condition, Expiry: when}, reply)
 }
 
 var errDigests = errUnsupported("IFDEQ or IFDNE", "use IFEQ or IFNE")
@@ -120,11 +119,11 @@ func matches(v *keyspace.Value, comparison, operand string) bool {
 }
 
 func setnx(c *call, args []string) protocol.Failure {
-	return c.store(args[2], counter.Op{Flags: counter.IfMissing}, replyApplied)
+	return c.store(args[2], keyspace.CounterOp{Flags: keyspace.IfMissing}, replyApplied)
 }
 
 func getset(c *call, args []string) protocol.Failure {
-	return c.store(args[2], counter.Op{Expiry: forever}, replyBefore)
+	return c.store(args[2], keyspace.CounterOp{Expiry: forever}, replyBefore)
 }
 
 func setex(unit timeUnit) handler {
@@ -133,13 +132,13 @@ func setex(unit timeUnit) handler {
 		if f != "" {
 			return f
 		}
-		return c.store(args[3], counter.Op{Expiry: when}, replyStored)
+		return c.store(args[3], keyspace.CounterOp{Expiry: when}, replyStored)
 	}
 }
 
 // store ends a handler with a Set that has the flags and the expiry of op.
-func (c *call) store(text string, op counter.Op, reply replyFunc) protocol.Failure {
-	op.Kind = counter.Set
+func (c *call) store(text string, op keyspace.CounterOp, reply replyFunc) protocol.Failure {
+	op.Kind = keyspace.OpSet
 	if n, ok := protocol.ParseInt(text); ok {
 		op.Value = n
 		return c.apply(op, reply)

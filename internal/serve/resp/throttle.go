@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // errCell begins every error of redis-cell.
@@ -39,7 +39,7 @@ func throttle(c *call, args []string) protocol.Failure {
 	}
 	cost, _ := multiply(quantity, interval)
 	c.interval = interval
-	return c.apply(counter.Op{Kind: counter.Throttle, Value: cost, Max: tolerance}, replyThrottle)
+	return c.apply(keyspace.CounterOp{Kind: keyspace.OpThrottle, Value: cost, Max: tolerance}, replyThrottle)
 }
 
 // maxRefill keeps a throttle's time within int64 as Unix ns.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // transaction is the state between MULTI and EXEC.
@@ -173,7 +173,7 @@ func (b *batch) sendAtomically() bool {
 		firstStep := len(steps)
 		for n := first; n < end; n++ {
 			op := &b.ops[order[n]]
-			if n == first || end-first <= decide.MaxAtomic || !combine(&steps[len(steps)-1].Op, &op.Op) {
+			if n == first || end-first <= decide.MaxAtomic || !combine(&steps[len(steps)-1].CounterOp, &op.CounterOp) {
 				steps = append(steps, *op)
 			}
 			stepOf[n] = len(steps) - 1
@@ -189,7 +189,7 @@ func (b *batch) sendAtomically() bool {
 		op.Result = step.Result
 		op.Source = step.Source
 		op.Err = step.Err
-		if isPlainAdd(&op.Op) && op.Result.Applied {
+		if isPlainAdd(&op.CounterOp) && op.Result.Applied {
 			op.Result.Value = op.Result.Before + op.Value
 			step.Result.Before = op.Result.Value
 		}
@@ -199,7 +199,7 @@ func (b *batch) sendAtomically() bool {
 
 // combine adds next to sum, if both are plain additions in one direction. This lets through the
 // commonest long transaction: redis-py wraps every pipeline in MULTI by default.
-func combine(sum, next *counter.Op) bool {
+func combine(sum, next *keyspace.CounterOp) bool {
 	total := sum.Value + next.Value
 	if !isPlainAdd(sum) || !isPlainAdd(next) || (sum.Value < 0) != (next.Value < 0) || (total < 0) != (next.Value < 0) {
 		return false
@@ -208,6 +208,6 @@ func combine(sum, next *counter.Op) bool {
 	return true
 }
 
-func isPlainAdd(op *counter.Op) bool {
-	return op.Kind == counter.Add && op.Flags == 0 && op.Expiry.When == counter.Keep
+func isPlainAdd(op *keyspace.CounterOp) bool {
+	return op.Kind == keyspace.OpAdd && op.Flags == 0 && op.Expiry.When == keyspace.KeepExpiry
 }

@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // watched is what a connection has asked WATCH for. The owner of the keys tells their versions. EXEC
@@ -101,7 +100,7 @@ func (c *conn) watch(names []string) protocol.Failure {
 		added = append(added, key.Hi)
 	}
 
-	reply, f := c.askOwner(added, keyspace.Control{Action: keyspace.Watch, Database: counter.DatabaseOf(c.database)})
+	reply, f := c.askOwner(added, keyspace.Control{Action: keyspace.Watch, Database: keyspace.DatabaseOf(c.database)})
 	if f != "" {
 		return f
 	}

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/waitheader"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 const (
@@ -89,7 +89,7 @@ func (e *Endpoint) post(ctx context.Context, client *http.Client, m message) (an
 	if a.status/100 == 2 {
 		return a, nil
 	}
-	a.retryAfter, _ = waitheader.RetryAfter(response.Header, time.Now())
+	a.retryAfter, _ = httpsyntax.RetryAfter(response.Header, time.Now())
 	switch {
 	case a.status/100 == 3:
 		return a, fmt.Errorf("the receiver redirects with status %d: set webhook.url to the final address", a.status)

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/atomicfile"
-	"github.com/murmurate/murmurate/internal/base/bom"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -114,8 +114,8 @@ func (s *Sender) save() {
 
 // readFile returns the messages in a file, and the first error. It skips damaged lines.
 func readFile(path string) (messages []message, err error) {
-	data, readErr := os.ReadFile(path)  //nolint:gosec // the operator named the directory
-	text, decodeErr := bom.Decode(data) // an operator may have edited the file
+	data, readErr := os.ReadFile(path)        //nolint:gosec // the operator named the directory
+	text, decodeErr := plaintext.Decode(data) // an operator may have edited the file
 	err = cmp.Or(readErr, decodeErr)
 	for line := range bytes.Lines(text) {
 		var m message
@@ -139,7 +139,7 @@ func writeFile(path string, pending []*delivery) error {
 		return nil
 	}
 
-	file, err := atomicfile.Create(path, path+".tmp")
+	file, err := safefile.Create(path, path+".tmp")
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 )
 
 // Op is a system call that is about to run.
@@ -53,7 +53,7 @@ func Test(t *testing.T, body func(t *testing.T)) {
 		if errno != 0 {
 			t.Skipf("seccomp user notification is not available: %v", errno)
 		}
-		filesync.SkipForTests(false) // a hook cannot fail a sync that is never made
+		safefile.SkipSyncsForTests(false) // a hook cannot fail a sync that is never made
 		go serve(listener)
 		if t.Run("child", body) {
 			syscall.Exit(0) // serve never ends, which TestMain would report as a leak

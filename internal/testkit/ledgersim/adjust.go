@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -68,10 +67,10 @@ func (b *business) repeatAdjustment(n *node, c *customer) {
 // survey asks for the count that last applied, and goes on with the adjustment. If the owner knows no count,
 // the caller gives the tier.
 func (n *node) survey(c *customer, a *adjustment) {
-	question := &durable.Adjustment{Survey: true, Units: make([]int64, len(a.key.charges))}
+	question := &limiter.Adjustment{Survey: true, Units: make([]int64, len(a.key.charges))}
 	n.sendAdjustment(a, question, func(answer *limiter.Result) {
 		a.surveyed = true
-		if answer.Limit != durable.UnknownCount {
+		if answer.Limit != limiter.UnknownCount {
 			a.key = a.key.clone()
 			a.key.allowance().Count = answer.Limit
 		}
@@ -81,7 +80,7 @@ func (n *node) survey(c *customer, a *adjustment) {
 
 func (n *node) adjust(c *customer, a *adjustment) {
 	w := n.w
-	change := &durable.Adjustment{Units: slices.Repeat([]int64{a.units}, len(a.key.charges)), Digest: uint64(a.units)}
+	change := &limiter.Adjustment{Units: slices.Repeat([]int64{a.units}, len(a.key.charges)), Digest: uint64(a.units)}
 	n.sendAdjustment(a, change, func(answer *limiter.Result) {
 		switch {
 		case answer.Repeated:
@@ -101,9 +100,9 @@ func (n *node) adjust(c *customer, a *adjustment) {
 }
 
 // sendAdjustment calls answered with the allowance's result, if the call succeeds.
-func (n *node) sendAdjustment(a *adjustment, change *durable.Adjustment, answered func(*limiter.Result)) {
+func (n *node) sendAdjustment(a *adjustment, change *limiter.Adjustment, answered func(*limiter.Result)) {
 	o := &operation{attempt: n.newAttempt(), key: a.key}
-	o.call = a.key.call(limiter.Adjust, 0, durable.Stamp{Ticket: n.takeTicket(a.key.subject), CheckedAt: n.Now().Wall, Adjustment: change})
+	o.call = a.key.call(limiter.Adjust, 0, limiter.Stamp{Ticket: n.takeTicket(a.key.subject), CheckedAt: n.Now().Wall, Adjustment: change})
 	o.call.ID = a.id
 	a.latest = o
 	n.route(&o.exchange, func() {

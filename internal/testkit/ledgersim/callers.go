@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -86,11 +85,11 @@ func (w *world) addKey() {
 
 func (k *key) name() string { return "k" + strconv.FormatUint(k.subject.Hi^k.salt, 10) }
 
-func (k *key) call(op limiter.Op, cost int64, stamp durable.Stamp) limiter.Call {
+func (k *key) call(op limiter.Op, cost int64, stamp limiter.Stamp) limiter.Call {
 	stamp.Label = k.name()
 	stamp.Scope = scope
 	stamp.Scope.Generation = k.generation
-	stamp.Listing = durable.Listing{Key: k.name(), Keep: int64(keepUsage), Salt: k.salt}
+	stamp.Listing = limiter.Listing{Key: k.name(), Keep: int64(keepUsage), Salt: k.salt}
 	call := limiter.Call{Op: op, Subject: k.subject, Charges: slices.Clone(k.charges), Stamp: &stamp}
 	for i := range call.Charges {
 		call.Charges[i].Cost = cost
@@ -170,7 +169,7 @@ func (w *world) newPurchase() *purchase {
 
 func (n *node) reset(k *key) {
 	o := &operation{attempt: n.newAttempt(), key: k}
-	o.call = k.call(limiter.Reset, 0, durable.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: n.Now().Wall})
+	o.call = k.call(limiter.Reset, 0, limiter.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: n.Now().Wall})
 	n.w.resets = append(n.w.resets, o)
 	n.route(&o.exchange, func() {
 		if o.err == nil {

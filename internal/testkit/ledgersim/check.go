@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
@@ -18,7 +17,7 @@ type check struct {
 	receipt  limiter.ReceiptID
 	admitted bool
 	// intent is set once all but the last of several parts are held.
-	intent durable.Intent
+	intent limiter.Intent
 	// asked is set once a charge was requested. refused is set if a part was not admitted, and denied
 	// if an owner has found no room for it.
 	asked, refused, denied bool
@@ -50,7 +49,7 @@ func (n *node) check(p *purchase) {
 		c.receipt = limiter.ReceiptID{Hi: n.w.rand.Uint64(), Lo: n.w.rand.Uint64()}
 	}
 	for _, k := range p.keys {
-		call := k.call(limiter.Take, p.estimate, durable.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: now, FailsClosed: !k.shares})
+		call := k.call(limiter.Take, p.estimate, limiter.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: now, FailsClosed: !k.shares})
 		call.ID = p.id
 		call.Receipt = c.receipt
 		c.parts = append(c.parts, &part{exchange: exchange{call: call}, key: k})
@@ -108,7 +107,7 @@ func (c *check) confirm(last *part) {
 }
 
 // setIntent replaces the stamp, because earlier tries may still be under way.
-func (x *exchange) setIntent(in durable.Intent) {
+func (x *exchange) setIntent(in limiter.Intent) {
 	x.call.Stamp = new(*x.call.Stamp)
 	x.call.Stamp.Intent = in
 }
@@ -187,7 +186,7 @@ func (c *check) keep() {
 		c.admit()
 		return
 	}
-	var in durable.Intent
+	var in limiter.Intent
 	if c.exposed() {
 		in = c.intent
 	}

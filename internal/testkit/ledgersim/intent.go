@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // newIntent returns an intent that is often due while its node still works on the request.
-func (n *node) newIntent(calls []*limiter.Call) durable.Intent {
+func (n *node) newIntent(calls []*limiter.Call) limiter.Intent {
 	in := intent.New(calls, 0)
 	in.DueAt = n.Now().Wall + int64(n.w.upTo(4*time.Second))
 	return in

@@ -7,7 +7,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -93,7 +92,7 @@ func (w *world) peek(k *key) []limiter.Result {
 	owner := w.running()[0].node.locate(partitionOf(k.subject))
 	owner.table.Withdraw(owner.Now(), partitionOf(k.subject))
 	owner.table.Open(partitionOf(k.subject))
-	call := k.call(limiter.Peek, 0, durable.Stamp{})
+	call := k.call(limiter.Peek, 0, limiter.Stamp{})
 	results := make([]limiter.Result, len(call.Charges))
 	if _, err := owner.ledger.Decide(owner.Now(), &call, results); err != nil {
 		w.failf("%s cannot be read: %w", k.name(), err)

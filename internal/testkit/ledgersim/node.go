@@ -6,8 +6,6 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -29,7 +27,7 @@ type node struct {
 	storage
 	sharing
 	// idleTickets has the latest ticket of each slot that may be used again.
-	idleTickets [partitions][]durable.Ticket
+	idleTickets [partitions][]limiter.Ticket
 	// openWaits counts the tasks that wait for a record of the ledger.
 	openWaits int
 	// toldToLeave is set even while a stall keeps the driver from knowing.
@@ -45,8 +43,8 @@ func newNode(h *host) *node {
 		startedAt: w.now, monoStart: h.clockOffset + w.now,
 		wallAhead: w.upTo(w.skew), rate: pick(w, []float64{0.97, 1, 1.03}),
 	}}
-	n.table = nodetable.New(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true, Track: true})
-	n.replicas = nodetable.New(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true})
+	n.table = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true, Track: true})
+	n.replicas = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true})
 	n.startLedger()
 	n.startDriver()
 	n.openShare()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -42,10 +41,10 @@ func partitionOf(s limiter.Subject) int {
 	return int(p)
 }
 
-func (n *node) takeTicket(s limiter.Subject) durable.Ticket {
+func (n *node) takeTicket(s limiter.Subject) limiter.Ticket {
 	idle := &n.idleTickets[partitionOf(s)]
 	if len(*idle) == 0 {
-		return durable.Ticket{Slot: n.w.rand.Uint64(), Number: 1}
+		return limiter.Ticket{Slot: n.w.rand.Uint64(), Number: 1}
 	}
 	ticket := (*idle)[0]
 	*idle = (*idle)[1:]

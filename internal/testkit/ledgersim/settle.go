@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -21,7 +20,7 @@ func (n *node) settle(p *purchase) {
 		calls = append(calls, &o.call)
 	}
 	p.settlements = append(p.settlements, all)
-	var in durable.Intent
+	var in limiter.Intent
 	if len(all) > 1 {
 		in = n.newIntent(calls)
 	}
@@ -39,7 +38,7 @@ func (n *node) settle(p *purchase) {
 }
 
 func (n *node) newSettlement(p *purchase, c *check, part *part) *operation {
-	stamp := durable.Stamp{Ticket: n.takeTicket(part.key.subject), CheckedAt: part.call.Stamp.CheckedAt, Recorded: part.claim == nil}
+	stamp := limiter.Stamp{Ticket: n.takeTicket(part.key.subject), CheckedAt: part.call.Stamp.CheckedAt, Recorded: part.claim == nil}
 	if p.hasID() {
 		stamp.CheckedAt = time.UnixMilli(int64(c.receipt.Lo)).Add(-limiter.ReceiptLife).UnixNano()
 	}

@@ -4,15 +4,14 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // scope is that of all calls.
-var scope = durable.Scope{Policy: 1}
+var scope = limiter.CounterScope{Policy: 1}
 
 // policyGroup is the group that a node gives the charges of that scope.
-var policyGroup = fairmemory.GroupOfHash(scope.Policy)
+var policyGroup = limiter.GroupOfHash(scope.Policy)
 
 // judgeUsage checks the closed periods of a key. Each call costs the same in its daily and its hourly limit,
 // so the hours must add up to the day, which the auditor has judged. Only a reset treats them differently.

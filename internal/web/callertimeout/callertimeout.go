@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/admission"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/web/wire"
 )
 
@@ -38,8 +38,8 @@ type Delayed interface {
 	Waited() time.Duration
 }
 
-// Context returns the context of r with values for [admission.CallerTimeout], [admission.AssumedTimeout]
-// and [admission.AlreadyWaited]. It is valid until the handler returns. It does not allocate, and
+// Context returns the context of r with values for [overload.CallerTimeout], [overload.AssumedTimeout]
+// and [overload.AlreadyWaited]. It is valid until the handler returns. It does not allocate, and
 // looks at the headers only if a check has to wait.
 func Context(r *http.Request) context.Context { return requestContext{r} }
 
@@ -53,15 +53,15 @@ func (c requestContext) Err() error                  { return c.request.Context(
 func (c requestContext) Value(key any) any {
 	r := c.request
 	switch key.(type) {
-	case admission.AlreadyWaited:
+	case overload.AlreadyWaited:
 		if body, ok := r.Body.(Delayed); ok {
 			return body.Waited()
 		}
-	case admission.CallerTimeout:
+	case overload.CallerTimeout:
 		if timeout, stated := Stated(r); stated {
 			return timeout
 		}
-	case admission.AssumedTimeout:
+	case overload.AssumedTimeout:
 		if !IsBulk(r) {
 			return assumed
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/base/prefixtable"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -23,13 +23,13 @@ var DefaultPrefixes = Prefixes{IPv4: 32, IPv6: 64}
 
 // proxies are the networks of trusted proxies.
 type proxies struct {
-	prefixtable.Table
+	ipnet.Table
 	hasLoopback bool
 }
 
 func newProxies(networks []netip.Prefix) proxies {
 	hasLoopback := slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Addr().IsLoopback() })
-	return proxies{prefixtable.New(networks), hasLoopback}
+	return proxies{ipnet.NewTable(networks), hasLoopback}
 }
 
 // Finder finds the address of a request's client. It is safe for concurrent use.

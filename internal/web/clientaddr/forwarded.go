@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // forwarded is the Forwarded header of RFC 7239: a comma-separated list of elements, each with
@@ -25,7 +25,7 @@ func cutLastElement(list string) (rest, element string, more bool) {
 		switch list[i] {
 		case ',':
 			if !quoted {
-				return list[:i], httptext.TrimSpace(list[i+1:]), true
+				return list[:i], httpsyntax.TrimSpace(list[i+1:]), true
 			}
 		case '"':
 			backslashes := trailingBackslashes(list[:i])
@@ -35,7 +35,7 @@ func cutLastElement(list string) (rest, element string, more bool) {
 			i -= backslashes
 		}
 	}
-	return "", httptext.TrimSpace(list), false
+	return "", httpsyntax.TrimSpace(list), false
 }
 
 func trailingBackslashes(s string) int {
@@ -49,7 +49,7 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 	found := false
 	for element != "" {
 		if element[0] == ';' { // parameters may be empty
-			element = httptext.TrimSpace(element[1:])
+			element = httpsyntax.TrimSpace(element[1:])
 			continue
 		}
 		name, rest, assigned := strings.Cut(element, "=")
@@ -57,7 +57,7 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 		if !assigned || !valued || name == "" || strings.ContainsAny(name, " \t\",;") {
 			return addr, false
 		}
-		element = httptext.TrimSpace(rest)
+		element = httpsyntax.TrimSpace(rest)
 		if strings.EqualFold(name, "for") {
 			if found {
 				return addr, false

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // forwardingHeader describes a header to which each proxy appends the address of its peer.
@@ -70,7 +70,7 @@ func parseViewerAddress(s string) (addr netip.Addr, ok bool) {
 // cutLastAddress splits the last entry off a comma-separated list.
 func cutLastAddress(list string) (rest, entry string, more bool) {
 	comma := strings.LastIndexByte(list, ',')
-	return list[:max(comma, 0)], httptext.TrimSpace(list[comma+1:]), comma >= 0
+	return list[:max(comma, 0)], httpsyntax.TrimSpace(list[comma+1:]), comma >= 0
 }
 
 // Parse parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with
@@ -96,7 +96,7 @@ func Parse(s string) (addr netip.Addr, ok bool) {
 	if err != nil || ((bracketed || zoned) && !addr.Is6()) || (zoned && zone == "") {
 		return netip.Addr{}, false
 	}
-	return nat64.Unmap(addr), true
+	return ipnet.Unmap(addr), true
 }
 
 // isPort reports whether s is a colon and a port, by number or obfuscated

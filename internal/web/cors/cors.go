@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // Header names, and the bounds of their values.
@@ -125,7 +124,7 @@ func approvePreflight(h, request http.Header, named bool) bool {
 		return false
 	}
 	h.Set("Access-Control-Allow-Methods", method)
-	httptext.SetHeader(h, "Access-Control-Allow-Headers", names)
+	httpsyntax.SetHeader(h, "Access-Control-Allow-Headers", names)
 	h.Set("Access-Control-Max-Age", "0") // the next preflight is for the application again
 	return true
 }

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/bom"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
 // maxKeySetBytes bounds the JSON text of a key set.
@@ -29,7 +29,7 @@ func parseJWKS(data []byte, private bool) ([]Key, error) {
 	if len(data) > maxKeySetBytes {
 		return nil, fmt.Errorf("is larger than %d MiB", maxKeySetBytes>>20)
 	}
-	text, err := bom.Decode(data)
+	text, err := plaintext.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("contains %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/bom"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 )
 
 const (
@@ -59,7 +59,7 @@ func ParseSecret(secret []byte) ([]Key, error) {
 // ParsePEM returns the public keys and the keys of the certificates in data. The
 // dates and issuers of certificates are not checked.
 func ParsePEM(data []byte) ([]Key, error) {
-	text, err := bom.Decode(data)
+	text, err := plaintext.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("contains %w", err)
 	}

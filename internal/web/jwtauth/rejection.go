@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // Reason is why a token was rejected. Its text is a metric label.
@@ -59,7 +59,7 @@ var (
 	// ErrNoKeys means that the token's key may be in a remote key set that could not be fetched.
 	ErrNoKeys = reject(NoKeys, "the issuer's keys are not available")
 	// ErrSeveralTokens is for callers that find differing tokens in one request.
-	ErrSeveralTokens = requestinfo.ErrSeveralTokens
+	ErrSeveralTokens = httpsyntax.ErrSeveralTokens
 
 	errTooLarge   = reject(TooLarge, fmt.Sprintf("the token is larger than %d KiB", MaxTokenBytes>>10))
 	errMalformed  = reject(Malformed, "the token is malformed: expected a signed JSON Web Token")

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/web/denial"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/denial"
 )
 
 // Violated returns the names of the limits that deny, as they appear in the headers.

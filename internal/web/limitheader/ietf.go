@@ -3,7 +3,7 @@ package limitheader
 import (
 	"github.com/dunglas/httpsfv"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // RateLimit-Policy and RateLimit are structured fields (RFC 9651). They are formatted here,
@@ -22,7 +22,7 @@ func appendPolicyHeader(b []byte, limits []Limit) []byte {
 		var ok bool
 		b, ok = appendHeaderString(b, separator, l.name)
 		units, seconds := l.advertised()
-		b = httptext.AppendInt(b, ";q=", clamp(units))
+		b = httpsyntax.AppendInt(b, ";q=", clamp(units))
 		if ok && l.unit != "" {
 			b, ok = appendHeaderString(b, ";qu=", l.unit)
 		}
@@ -30,7 +30,7 @@ func appendPolicyHeader(b []byte, limits []Limit) []byte {
 			return b[:start]
 		}
 		if seconds > 0 {
-			b = httptext.AppendInt(b, ";w=", seconds)
+			b = httpsyntax.AppendInt(b, ";w=", seconds)
 		}
 		separator = ", "
 	}
@@ -63,17 +63,17 @@ func appendStateHeader(b []byte, limits []Limit, ietf12 bool) []byte {
 
 // appendPace appends p as two parameters with the given prefixes.
 func appendPace(b []byte, p pace, units, span string) []byte {
-	b = httptext.AppendInt(b, units, clamp(p.units))
+	b = httpsyntax.AppendInt(b, units, clamp(p.units))
 	if p.span >= 0 {
-		b = httptext.AppendInt(b, span, p.seconds())
+		b = httpsyntax.AppendInt(b, span, p.seconds())
 	}
 	return b
 }
 
 // appendHeaderString appends label and then s in quotes. It reports whether a header can hold s.
 func appendHeaderString(b []byte, label, s string) ([]byte, bool) {
-	if httptext.IsPlain(s) {
-		return httptext.AppendPlain(b, label, s), true
+	if httpsyntax.IsPlain(s) {
+		return httpsyntax.AppendPlain(b, label, s), true
 	}
 	quoted, err := httpsfv.Marshal(httpsfv.NewItem(s))
 	return append(append(b, label...), quoted...), err == nil

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -85,10 +84,10 @@ func appendLimits(buf []Limit, d *policy.Decision) []Limit {
 
 // burstOf returns the burst of a bucket if it exceeds the count, and otherwise 0.
 func burstOf(a limiter.Algorithm, count, capacity int64) int64 {
-	if algos.Of(a).Queues {
+	if a.Properties().Queues {
 		capacity-- // one unit is in service
 	}
-	if capacity <= count || !algos.Of(a).Bucket {
+	if capacity <= count || !a.Properties().Bucket {
 		return 0
 	}
 	return capacity

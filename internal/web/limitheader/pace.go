@@ -5,8 +5,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,10 +18,10 @@ import (
 func (l *Limit) advertised() (units, seconds int64) {
 	size := max(l.quota, l.burst)
 	if l.window == 0 || l.quota == 0 || (size == l.quota && l.window%time.Second == 0) {
-		return l.quota, httptext.Ceil(l.window, time.Second)
+		return l.quota, httpsyntax.Ceil(l.window, time.Second)
 	}
 	// q is rounded down. Lengthen w until that costs at most 2%, which takes at most 50 steps.
-	for seconds = httptext.Ceil(l.timeFor(size), time.Second); seconds < math.MaxInt64/int64(time.Second); seconds++ {
+	for seconds = httpsyntax.Ceil(l.timeFor(size), time.Second); seconds < math.MaxInt64/int64(time.Second); seconds++ {
 		span := time.Duration(seconds) * time.Second
 		units = l.unitsIn(span)
 		if units >= 50 || l.timeFor(units) >= span-span/50 {
@@ -39,7 +38,7 @@ type pace struct {
 }
 
 // seconds is the span rounded up.
-func (p pace) seconds() int64 { return httptext.Ceil(p.span, time.Second) }
+func (p pace) seconds() int64 { return httpsyntax.Ceil(p.span, time.Second) }
 
 // setPaces sets the remaining units and reset time that the headers report for each limit; see
 // paceFor.
@@ -84,7 +83,7 @@ func (l *Limit) spanOf(units int64, clock ticks) time.Duration {
 	switch {
 	case units == 0, l.algorithm.Windowed() && l.nextUnit > 0:
 		return l.untilMore(clock)
-	case !algos.Of(l.algorithm).Bucket:
+	case !l.algorithm.Properties().Bucket:
 		// A sliding window can take nearly two periods to restore a unit.
 		return clock.up(max(l.timeFor(units), min(l.nextUnit, l.window)))
 	}
@@ -118,7 +117,7 @@ func (l *Limit) evenPace(w int64, clock ticks) pace {
 	switch {
 	case !l.allowed || l.partial:
 		return pace{}
-	case algos.Of(l.algorithm).Bucket:
+	case l.algorithm.Properties().Bucket:
 		return l.evenBucketPace(w, clock)
 	}
 	return l.evenWindowPace(w, clock)
@@ -148,7 +147,7 @@ func (l *Limit) evenWindowPace(w int64, clock ticks) pace {
 	period := l.window
 	available := l.remaining + 1
 	span := time.Second
-	if algos.Of(l.algorithm).Fades { // it rounds its estimate up, which takes one unit
+	if l.algorithm.Properties().Fades { // it rounds its estimate up, which takes one unit
 		count--
 		if count == 0 {
 			count = 1
@@ -180,7 +179,7 @@ func (l *Limit) evenWindowPace(w int64, clock ticks) pace {
 // evenSpan returns the time in which l restores 20 units, rounded up to seconds and at most w
 // seconds. With so many units, rounding them down costs little.
 func (l *Limit) evenSpan(w int64) time.Duration {
-	return time.Duration(min(httptext.Ceil(l.timeFor(20), time.Second), w)) * time.Second
+	return time.Duration(min(httpsyntax.Ceil(l.timeFor(20), time.Second), w)) * time.Second
 }
 
 // timeFor returns how long the limit takes to restore units at its steady rate, rounded up.
@@ -222,7 +221,7 @@ func (t ticks) up(d time.Duration) time.Duration {
 	if d > math.MaxInt64-2*time.Second {
 		return d
 	}
-	return time.Duration(httptext.Ceil(d+time.Duration(t), time.Second))*time.Second - time.Duration(t)
+	return time.Duration(httpsyntax.Ceil(d+time.Duration(t), time.Second))*time.Second - time.Duration(t)
 }
 
 // within returns the time until the last tick that is at most longest away, or until the

@@ -13,7 +13,6 @@ import (
 
 	"github.com/dunglas/httpsfv"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -37,7 +36,7 @@ func newPacedServer(t *testing.T, d Dialect, start time.Time, limits ...limiter.
 	}
 	s := &pacedServer{
 		t: t, plan: policy.NewPlan(&policy.Policy{Name: "p", Limits: limits}), dialect: d, now: start,
-		table: nodetable.New(limiter.TableOptions{MaxKeys: 1024}), writer: NewWriter(Fields{Dialects: []Dialect{d}}),
+		table: limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1024}), writer: NewWriter(Fields{Dialects: []Dialect{d}}),
 	}
 	s.writer.now = func() time.Time { return s.now }
 	return s

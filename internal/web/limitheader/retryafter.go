@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // NoRetry means that waiting does not help, so Retry-After is not sent.
@@ -23,7 +23,7 @@ func RetryAfter(limits []Limit) int64 {
 		case l.retryAfter < 0:
 			return NoRetry
 		default:
-			longest = max(longest, httptext.Ceil(l.retryAfter, time.Second))
+			longest = max(longest, httpsyntax.Ceil(l.retryAfter, time.Second))
 		}
 	}
 	return longest
@@ -63,7 +63,7 @@ func (f *Writer) WriteRetryAfter(h http.Header, limits []Limit) {
 // WriteWait sets Retry-After to wait, if that is positive.
 func (f *Writer) WriteWait(h http.Header, wait time.Duration) {
 	if wait > 0 {
-		f.writeSeconds(h, httptext.Ceil(wait, time.Second))
+		f.writeSeconds(h, httpsyntax.Ceil(wait, time.Second))
 	}
 }
 
@@ -77,5 +77,5 @@ func (f *Writer) writeSeconds(h http.Header, seconds int64) {
 	if f.retryAfterDate {
 		value = time.Unix(f.unixAfter(seconds), 0).UTC().Format(http.TimeFormat)
 	}
-	httptext.SetHeader(h, "Retry-After", value)
+	httpsyntax.SetHeader(h, "Retry-After", value)
 }

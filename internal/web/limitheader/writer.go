@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -123,10 +123,10 @@ func (v *headerValues) add(header int, text []byte) []byte {
 
 // addNumbers appends Limit, Remaining and Reset. Reset is left out if time restores nothing.
 func (v *headerValues) addNumbers(text []byte, first int, quota int64, p pace, reset int64) []byte {
-	text = v.add(first+limitFigure, httptext.AppendDecimal(text, clamp(quota)))
-	text = v.add(first+remainingFigure, httptext.AppendDecimal(text, clamp(p.units)))
+	text = v.add(first+limitFigure, httpsyntax.AppendDecimal(text, clamp(quota)))
+	text = v.add(first+remainingFigure, httpsyntax.AppendDecimal(text, clamp(p.units)))
 	if p.span >= 0 {
-		text = v.add(first+resetFigure, httptext.AppendDecimal(text, reset))
+		text = v.add(first+resetFigure, httpsyntax.AppendDecimal(text, reset))
 	}
 	return text
 }

@@ -3,10 +3,10 @@ package localcount
 import (
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 // actual is what a settlement says that a request has cost.

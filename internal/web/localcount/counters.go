@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -51,7 +50,7 @@ func New(maxKeys int) *Counters {
 func (c *Counters) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.table.Store(nodetable.New(limiter.TableOptions{MaxKeys: c.maxKeys, Partitions: partitions}))
+	c.table.Store(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: c.maxKeys, Partitions: partitions}))
 	c.tickets = tickets{}
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -37,7 +36,7 @@ func (c *Counters) Decide(call *wire.Call, applied []policy.Applied) (reply wire
 			estimates = append(estimates, newEstimate(r, a, &p))
 		}
 		due := unitsDue(r, &p)
-		if charged.AllPaid(due) {
+		if policy.AllPaid(due) {
 			continue
 		}
 		p = c.newPart(r, new(a.WithUnits(due)))

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -22,7 +21,7 @@ func (c *Counters) Follow(r *policy.Request, a *policy.Applied, d *policy.Decisi
 		return
 	}
 
-	record := charged.RecordOf(r.Attributes)
+	record := policy.ChargeRecordOf(r.Attributes)
 	isRepeat := d.Repeated || (record.IsNested() && record.Repeats(a.Plan.Namespace()))
 	if !d.Allowed || isRepeat {
 		return

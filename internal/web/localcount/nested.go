@@ -1,7 +1,6 @@
 package localcount
 
 import (
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -10,10 +9,10 @@ import (
 // each counter is then charged the highest of their costs, and not the sum.
 
 // paid returns what enclosing middleware has charged to a counter.
-func paid(r *policy.Request, subject limiter.Subject, tag uint64) charged.Total {
-	record := charged.RecordOf(r.Attributes)
+func paid(r *policy.Request, subject limiter.Subject, tag uint64) policy.ChargedTotal {
+	record := policy.ChargeRecordOf(r.Attributes)
 	if !record.IsNested() {
-		return charged.Total{}
+		return policy.ChargedTotal{}
 	}
 	return record.Total(subject, tag)
 }
@@ -25,7 +24,7 @@ func unitsDue(r *policy.Request, p *part) []int64 {
 		earlier := paid(r, p.call.Subject, charge.Tag)
 		due[i] = charge.Cost - earlier.Units
 		if earlier.Checked && (due[i] <= 0 || isSlot(charge)) {
-			due[i] = charged.PaidInFull
+			due[i] = policy.PaidInFull
 		}
 	}
 	return due
@@ -34,7 +33,7 @@ func unitsDue(r *policy.Request, p *part) []int64 {
 // refundEnclosingLocked settles at 0 what enclosing middleware has estimated for subject, so that only
 // the innermost receipt charges the actual cost.
 func (c *Counters) refundEnclosingLocked(r *policy.Request, subject limiter.Subject) {
-	record := charged.RecordOf(r.Attributes)
+	record := policy.ChargeRecordOf(r.Attributes)
 	if !record.IsNested() {
 		return
 	}
@@ -54,7 +53,7 @@ func (c *Counters) refundEnclosingLocked(r *policy.Request, subject limiter.Subj
 
 // recordCharges notes what parts have charged an admitted request, for middleware further in.
 func recordCharges(r *policy.Request, parts []part, receipt string) {
-	record := charged.RecordOf(r.Attributes)
+	record := policy.ChargeRecordOf(r.Attributes)
 	if record == nil {
 		return
 	}
@@ -62,7 +61,7 @@ func recordCharges(r *policy.Request, parts []part, receipt string) {
 	for i := range parts {
 		p := &parts[i]
 		for _, charge := range p.call.Charges {
-			counter := charged.Counter{Policy: p.plan.Namespace(), Subject: p.call.Subject, Tag: charge.Tag, Receipt: receipt}
+			counter := policy.ChargedCounter{Policy: p.plan.Namespace(), Subject: p.call.Subject, Tag: charge.Tag, Receipt: receipt}
 			if !r.Peek {
 				counter.Units = charge.Cost
 			}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -25,14 +24,14 @@ func newEstimate(r *policy.Request, a *policy.Applied, p *part) estimate {
 		earlier := paid(r, p.call.Subject, charge.Tag).Units
 		switch {
 		case isSlot(charge) || charge.Limit.Soft:
-			units[i] = charged.PaidInFull
+			units[i] = policy.PaidInFull
 		case r.Peek:
 			units[i] = earlier
 		default:
 			units[i] = min(max(charge.Cost, earlier), limiter.MaxCount)
 		}
 	}
-	if charged.AllPaid(units) {
+	if policy.AllPaid(units) {
 		return estimate{}
 	}
 	open := a.WithUnits(units)

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"maps"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 // actualCosts is one report of a handler, or all its reports together.

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/limits/properties/algos"
-	"github.com/murmurate/murmurate/internal/web/delay"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -33,7 +31,7 @@ func (m *Limiter) decide(ctx context.Context, check *policy.Request, d *policy.D
 		peek.Peek = true
 		peek.Receipt = false
 		*d, err = m.Node.Check(ctx, peek)
-		if errors.Is(err, policy.ErrInput) || (d.Allowed && delay.PastDeadline(ctx, d.Delay) > 0) {
+		if errors.Is(err, policy.ErrInput) || (d.Allowed && sched.PastDeadline(ctx, d.Delay) > 0) {
 			return nil, err
 		}
 	}
@@ -70,15 +68,15 @@ func (m *Limiter) chooseCalls(ctx context.Context, set *policy.Set, check *polic
 		return false, false
 	}
 	var room [limitheader.UsualLimits]policy.Applied
-	applied := policyset.MatchAhead(room[:0], set, check)
+	applied := policy.MatchAhead(room[:0], set, check)
 	peekFirst = mayDelay && slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Delays() })
-	return peekFirst, set.Concurrency() && policyset.TakesSlots(applied)
+	return peekFirst, set.Concurrency() && policy.TakesSlots(applied)
 }
 
 // hasLeakyBucket reports whether any policy, tier or configured override of set has a leaky bucket.
 func hasLeakyBucket(set *policy.Set) bool {
 	return slices.ContainsFunc(set.Policies(), func(p policy.Policy) bool {
-		return slices.ContainsFunc(set.LimitSummary(p.Name).Forms, func(l limiter.Limit) bool { return algos.Of(l.Algorithm).Queues })
+		return slices.ContainsFunc(set.LimitSummary(p.Name).Forms, func(l limiter.Limit) bool { return l.Algorithm.Properties().Queues })
 	})
 }
 

@@ -10,12 +10,11 @@ import (
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/cors"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // Config configures a [Limiter]. Node, Key, Headers, Log and Warn are required. The options of
@@ -68,7 +67,7 @@ type Limiter struct {
 	disabled bool // by the environment
 
 	computedLimits routelimit.Cache      // for the results of Rate
-	leakyBuckets   policyset.Cache[bool] // whether the policies have any
+	leakyBuckets   policy.SetCache[bool] // whether the policies have any
 	negativeLogged sync.Once             // logs the first negative cost
 
 	loopback             clientaddr.LoopbackWatch

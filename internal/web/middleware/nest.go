@@ -5,8 +5,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -18,7 +16,7 @@ type stateKey struct{}
 //
 // A batch handler may pass many requests through a router under its own context. Each of those
 // must pay, so the charges are handed on only once, and only to a request with the same target.
-func (m *Limiter) enclosingCharges(r *http.Request) []charged.Counter {
+func (m *Limiter) enclosingCharges(r *http.Request) []policy.ChargedCounter {
 	ctx := r.Context()
 	for {
 		outer, nested := ctx.Value(stateKey{}).(*requestState)
@@ -41,14 +39,14 @@ func sameNode(a, b Checker) bool { return reflect.ValueOf(a).Comparable() && a =
 // mayHoldSlots reports whether enclosing middleware has applied every policy in which check
 // needs a slot.
 func (m *Limiter) mayHoldSlots(check *policy.Request) bool {
-	record := charged.RecordOf(check.Attributes)
+	record := policy.ChargeRecordOf(check.Attributes)
 	if !record.IsNested() {
 		return false
 	}
-	others := slices.DeleteFunc(policyset.MatchAhead(nil, m.policies(), check), func(a policy.Applied) bool {
+	others := slices.DeleteFunc(policy.MatchAhead(nil, m.policies(), check), func(a policy.Applied) bool {
 		return record.HasPolicy(a.Plan.Namespace())
 	})
-	return !policyset.TakesSlots(others)
+	return !policy.TakesSlots(others)
 }
 
 // combineNested combines the decisions of two nested middlewares. Either may have had no limit

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 var (

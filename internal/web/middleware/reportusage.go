@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 var (

@@ -7,18 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/delay"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/internal/web/routescope"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // requestState holds the memory of one request in one allocation. The handler may retain it,
@@ -32,8 +31,8 @@ type requestState struct {
 	// These fields are for middleware further in.
 	middleware *Limiter
 	passed     routescope.Passed
-	charged    charged.Record
-	counter    [1]charged.Counter // the memory of charged.Own for a single limit
+	charged    policy.ChargeRecord
+	counter    [1]policy.ChargedCounter // the memory of charged.Own for a single limit
 	handedOn   atomic.Bool
 }
 
@@ -195,7 +194,7 @@ func (m *Limiter) enforce(w http.ResponseWriter, state *requestState, next http.
 	replaceEnclosing(r.Context(), w.Header(), written)
 	state.request = *r.WithContext(m.withReport(ctx))
 	r = &state.request
-	tooLate := delay.PastDeadline(r.Context(), d.Delay)
+	tooLate := sched.PastDeadline(r.Context(), d.Delay)
 	switch {
 	case !d.Allowed:
 		m.refusals.Deny(w, r, d, limits)
@@ -204,7 +203,7 @@ func (m *Limiter) enforce(w http.ResponseWriter, state *requestState, next http.
 		// Nor does it owe an estimate for work that has not begun.
 		m.refund(d)
 		m.refusals.Refuse(w, r, problem.New(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
-	case !delay.Sleep(r.Context(), d.Delay):
+	case !sched.Sleep(r.Context(), d.Delay):
 		m.refund(d)
 		m.Headers.WriteWait(w.Header(), tooLate)
 		refusal.DiscourageRetry(w.Header(), int64(tooLate.Seconds()))

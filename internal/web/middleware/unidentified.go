@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -66,7 +65,7 @@ func (m *Limiter) whyUnidentified(check *policy.Request, a *requestattr.Attribut
 		return ""
 	}
 
-	applied := policyset.MatchAhead(nil, set, check)
+	applied := policy.MatchAhead(nil, set, check)
 	usesMiddlewareKey := func(p policy.Applied) bool {
 		return !p.Exempt && len(p.Plan.Policy().Key) == 0 && p.Key == check.DefaultKey
 	}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/waitheader"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -34,13 +34,13 @@ func pauseOf(response *http.Response, now time.Time) (pause time.Duration, refus
 	h := response.Header
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusForbidden:
-		if pause, ok := waitheader.RetryAfter(h, now); ok {
+		if pause, ok := httpsyntax.RetryAfter(h, now); ok {
 			return pause, true
 		}
-		return waitheader.UntilReset(h, now)
+		return httpsyntax.UntilReset(h, now)
 	}
 	if age := h.Get("Age"); age == "" || age == "0" { // a cached response has outdated figures
-		pause, _ = waitheader.UntilReset(h, now)
+		pause, _ = httpsyntax.UntilReset(h, now)
 	}
 	return pause, false
 }

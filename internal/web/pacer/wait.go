@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/waiter"
-	"github.com/murmurate/murmurate/internal/web/delay"
 )
 
 // minNodeTimeout is the shortest timeout for Node.Wait, which takes time even if the request
@@ -39,7 +39,7 @@ func (c *Call) untilReleased(ctx context.Context) error {
 			return ctx.Err()
 		}
 		until := time.Now().Add(pause)
-		if !c.canWait(ctx, pause) || !delay.Sleep(ctx, pause) {
+		if !c.canWait(ctx, pause) || !sched.Sleep(ctx, pause) {
 			return cmp.Or(ctx.Err(), c.HeldError(until))
 		}
 		c.WaitLeft -= pause

@@ -3,7 +3,7 @@ package problem
 import (
 	"encoding/json"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // usualBytes is enough for a denial, apart from its detail and message.
@@ -13,10 +13,10 @@ const usualBytes = 256
 // unless that is empty. It uses no reflection for a denial, because an attack consists of those.
 func (p *Details) encodeWith(message string) []byte {
 	b := make([]byte, 0, usualBytes+len(p.Detail)+len(message))
-	b = httptext.AppendString(b, `{"type":`, p.Type)
-	b = httptext.AppendString(b, `,"title":`, p.Title)
-	b = httptext.AppendInt(b, `,"status":`, int64(p.Status))
-	b = httptext.AppendString(b, `,"detail":`, p.Detail)
+	b = httpsyntax.AppendString(b, `{"type":`, p.Type)
+	b = httpsyntax.AppendString(b, `,"title":`, p.Title)
+	b = httpsyntax.AppendInt(b, `,"status":`, int64(p.Status))
+	b = httpsyntax.AppendString(b, `,"detail":`, p.Detail)
 	b = appendOptional(b, `,"field":`, p.Field)
 	b = appendObjects(b, `,"errors":`, p.Errors)
 	b = appendStrings(b, `,"violated-policies":`, p.Violated)
@@ -24,7 +24,7 @@ func (p *Details) encodeWith(message string) []byte {
 	b = appendOptional(b, `,"cause":`, p.Cause)
 	b = appendObjects(b, `,"conditions":`, p.Conditions)
 	if message != "" {
-		b = httptext.AppendString(b, `,"error":{"message":`, message)
+		b = httpsyntax.AppendString(b, `,"error":{"message":`, message)
 		b = append(b, '}')
 	}
 	return append(b, "}\n"...)
@@ -36,7 +36,7 @@ func appendOptional(b []byte, label, s string) []byte {
 	if s == "" {
 		return b
 	}
-	return httptext.AppendString(b, label, s)
+	return httpsyntax.AppendString(b, label, s)
 }
 
 func appendStrings(b []byte, label string, list []string) []byte {
@@ -46,7 +46,7 @@ func appendStrings(b []byte, label string, list []string) []byte {
 	b = append(b, label...)
 	separator := "["
 	for _, s := range list {
-		b = httptext.AppendString(b, separator, s)
+		b = httpsyntax.AppendString(b, separator, s)
 		separator = ","
 	}
 	return append(b, ']')

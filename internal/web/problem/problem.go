@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -118,7 +118,7 @@ func WriteHead(w http.ResponseWriter, status int, contentType string, length int
 	values := []string{contentType, strconv.Itoa(length)} // one allocation for both
 	h["Content-Type"] = values[0:1:1]
 	h["Content-Length"] = values[1:]
-	h["Cache-Control"] = httptext.NoStore
+	h["Cache-Control"] = httpsyntax.NoStore
 	w.WriteHeader(status)
 }
 

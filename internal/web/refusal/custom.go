@@ -3,8 +3,8 @@ package refusal
 import (
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/denial"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/denial"
 )
 
 // customDenial returns the denial that the named policy configures, or nil.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // grpcCode is a gRPC status code.
@@ -65,8 +65,8 @@ func writeGRPC(w http.ResponseWriter, status int, contentType string, code grpcC
 	h.Set("Content-Type", contentType)
 	h.Set("Grpc-Status", strconv.Itoa(int(code)))
 	h.Set("Grpc-Message", encodeGRPCMessage(message))
-	h["Cache-Control"] = httptext.NoStore
-	h["Content-Length"] = httptext.NoBytes
+	h["Cache-Control"] = httpsyntax.NoStore
+	h["Content-Length"] = httpsyntax.NoBytes
 	w.WriteHeader(status)
 }
 

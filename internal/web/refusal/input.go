@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/sourcetext"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -53,7 +52,7 @@ func invalidAttributeMessage(set *policy.Set, input *policy.InputError) string {
 // quotes the one that had a value.
 func clientNamesPrices(set *policy.Set) bool {
 	mayBePrivate := func(source string) bool {
-		source = sourcetext.Bare(source)
+		source = policy.BareSource(source)
 		return !strings.HasPrefix(source, "body:") && !strings.HasPrefix(source, "query:")
 	}
 	found := false

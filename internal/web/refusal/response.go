@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/web/denial"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/denial"
 )
 
 // Response is the part of a denial that is not in the headers yet.
@@ -26,7 +26,7 @@ type Response struct {
 func (f *Writer) Prepare(h http.Header, r *http.Request, request RequestLine, d *policy.Decision, limits []limitheader.Limit) Response {
 	f.Headers.WriteRetryAfter(h, limits)
 	DiscourageRetry(h, limitheader.RetryAfter(limits))
-	h["Cache-Control"] = httptext.NoStore
+	h["Cache-Control"] = httpsyntax.NoStore
 	response := Response{Problem: f.problemOf(d, limits), grpcCode: grpcResourceExhausted}
 	if Undecided(d) { // a policy's own text would blame the client
 		response.grpcCode = grpcUnavailable

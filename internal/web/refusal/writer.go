@@ -6,13 +6,12 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/denial"
-	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/denial"
 )
 
 // Writer writes refusals. It is safe for concurrent use, and must not be copied or modified after
@@ -26,7 +25,7 @@ type Writer struct {
 	Denied http.Handler
 	Log    *slog.Logger
 
-	custom        policyset.Cache[map[string]*denial.Response]
+	custom        policy.SetCache[map[string]*denial.Response]
 	misuseLogged  sync.Once
 	invalidLogged logsample.Sampler[struct{}]
 }
@@ -57,7 +56,7 @@ func (f *Writer) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
 	if !f.CORS.Refuse(w.Header(), r.Method, r.Header) {
 		return false
 	}
-	w.Header()["Cache-Control"] = httptext.NoStore
+	w.Header()["Cache-Control"] = httpsyntax.NoStore
 	w.WriteHeader(http.StatusNoContent)
 	return true
 }

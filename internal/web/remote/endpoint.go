@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 )
 
 const (
@@ -59,7 +59,7 @@ func (p *Pool) newEndpoint(s *server, ip netip.Addr) *endpoint {
 		Proxy:               http.ProxyFromEnvironment,
 		Protocols:           &protocols,
 		TLSClientConfig:     config,
-		TLSHandshakeTimeout: p.options.Timeout + load.MaxSlack, // callers leave earlier; this ends what they leave behind
+		TLSHandshakeTimeout: p.options.Timeout + overload.MaxSlack, // callers leave earlier; this ends what they leave behind
 		IdleConnTimeout:     idleTimeout,
 		MaxIdleConnsPerHost: maxIdle,
 		DisableCompression:  true,

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 )
 
 // Options configures a Pool. All fields but TLS and Meter are required.
@@ -36,9 +36,9 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Meter is the part of a [load.Meter] that a Pool uses.
+// Meter is the part of a [overload.Meter] that a Pool uses.
 type Meter interface {
-	Probe(late time.Duration) load.Load
+	Probe(late time.Duration) overload.Load
 }
 
 // Pool sends requests to a set of servers. It is safe for concurrent use.
@@ -57,7 +57,7 @@ type Pool struct {
 // New returns a pool, which the caller must close. It does not connect.
 func New(o Options) *Pool {
 	if o.Meter == nil {
-		o.Meter = new(load.Meter)
+		o.Meter = new(overload.Meter)
 	}
 	p := &Pool{options: o, recovered: make(chan struct{})}
 	p.ctx, p.stop = context.WithCancel(context.Background())

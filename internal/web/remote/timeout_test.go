@@ -11,14 +11,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // meterFunc is a Meter that reports the delay that it returns.
 type meterFunc func() time.Duration
 
-func (f meterFunc) Probe(time.Duration) load.Load { return load.Load{Delay: f()} }
+func (f meterFunc) Probe(time.Duration) overload.Load { return overload.Load{Delay: f()} }
 
 func TestTimeoutAllowsForTheSchedulingDelay(t *testing.T) {
 	t.Parallel()
@@ -33,7 +33,7 @@ func TestTimeoutAllowsForTheSchedulingDelay(t *testing.T) {
 		"busier":                {[]time.Duration{150 * ms, 300 * ms}, 1, 3400 * ms},
 		"idle again":            {[]time.Duration{150 * ms, 0}, 1, 2200 * ms},
 		"one of three attempts": {[]time.Duration{150 * ms}, 3, 1400 * ms},
-		"starved":               {[]time.Duration{time.Hour}, 1, 1000*ms + load.MaxSlack},
+		"starved":               {[]time.Duration{time.Hour}, 1, 1000*ms + overload.MaxSlack},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			probes := 0
@@ -68,7 +68,7 @@ func TestTimeoutCanBeStoppedInItsSlack(t *testing.T) {
 
 func TestBusyProcessWaitsForALateResponse(t *testing.T) {
 	t.Parallel()
-	for _, delay := range []time.Duration{0, load.MaxDelay} {
+	for _, delay := range []time.Duration{0, overload.MaxDelay} {
 		timedOut, timeOut := context.WithCancel(t.Context())
 		server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-timedOut.Done() }))
 		p := New(Options{

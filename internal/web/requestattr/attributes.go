@@ -8,10 +8,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -24,7 +22,7 @@ type Attributes struct {
 	JWT       *TokenSource                              // nil: tokens cannot be read
 	Token     *Token                                    // nil: not verified yet
 	BodyLimit int32                                     // 0: defaultBodyLimit
-	Record    *charged.Record                           // nil outside middleware
+	Record    *policy.ChargeRecord                      // nil outside middleware
 
 	addr  netip.Addr     // zero: not found yet
 	ipKey clientaddr.Key // empty: not computed yet
@@ -47,10 +45,10 @@ var (
 	_ policy.Claims     = (*Attributes)(nil)
 	_ policy.Body       = (*Attributes)(nil)
 
-	_ requestinfo.Routed       = (*Attributes)(nil)
-	_ requestinfo.BodyDoubts   = (*Attributes)(nil)
-	_ requestinfo.ClaimLists   = (*Attributes)(nil)
-	_ requestinfo.DefaultKeyed = (*Attributes)(nil)
+	_ httpsyntax.Routed       = (*Attributes)(nil)
+	_ httpsyntax.BodyDoubts   = (*Attributes)(nil)
+	_ httpsyntax.ClaimLists   = (*Attributes)(nil)
+	_ httpsyntax.DefaultKeyed = (*Attributes)(nil)
 )
 
 // Method implements policy.Attributes.
@@ -69,27 +67,27 @@ func (a *Attributes) Header(name string) string { return firstValue(a.Request.He
 func (a *Attributes) Cookie(name string) string { return cookieOf(a.Request, name) }
 
 // Charged returns what middleware has charged the request.
-func (a *Attributes) Charged() *charged.Record { return a.Record }
+func (a *Attributes) Charged() *policy.ChargeRecord { return a.Record }
 
-// AmbiguousKeyHeader implements requestinfo.DefaultKeyed.
+// AmbiguousKeyHeader implements httpsyntax.DefaultKeyed.
 func (a *Attributes) AmbiguousKeyHeader() string { return a.ambiguousKeyHeader }
 
 // LacksKey reports whether [Key.Spellings] has found no part of the middleware's key.
 func (a *Attributes) LacksKey() bool { return a.lacksKey }
 
 // Paths returns the path as it was sent, if a handler such as http.StripPrefix has shortened it.
-func (a *Attributes) Paths() requestinfo.Paths {
+func (a *Attributes) Paths() httpsyntax.Paths {
 	routed := a.Request.URL.Path
 	sent, _, _ := strings.Cut(a.Request.RequestURI, "?")
 	if len(sent) <= len(routed) {
-		return requestinfo.Paths{}
+		return httpsyntax.Paths{}
 	}
 	_, sent, _ = SplitTarget(sent)
 	prefix, shortened := strings.CutSuffix(httpsyntax.Unescape(sent), routed)
 	if !shortened || prefix == "" {
-		return requestinfo.Paths{}
+		return httpsyntax.Paths{}
 	}
-	return requestinfo.Paths{Others: []string{sent}}
+	return httpsyntax.Paths{Others: []string{sent}}
 }
 
 // Addr implements policy.Attributes.
@@ -190,14 +188,14 @@ func (a *Attributes) Claim(name string) (value string, verified bool, err error)
 	return a.Token.Claim(name)
 }
 
-// ClaimList implements requestinfo.ClaimLists.
+// ClaimList implements httpsyntax.ClaimLists.
 func (a *Attributes) ClaimList(name string) []string { return a.Token.List(name) }
 
 // BodyField implements policy.Body.
 func (a *Attributes) BodyField(name string) []string { return a.bodyField(name).Values }
 
-// BodyDoubt implements requestinfo.BodyDoubts.
-func (a *Attributes) BodyDoubt(name string) requestinfo.Doubt { return a.bodyField(name).Doubt }
+// BodyDoubt implements httpsyntax.BodyDoubts.
+func (a *Attributes) BodyDoubt(name string) httpsyntax.BodyDoubt { return a.bodyField(name).BodyDoubt }
 
 // bodyField reads the body on first use.
 func (a *Attributes) bodyField(name string) httpsyntax.BodyField {

@@ -6,8 +6,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 const defaultBodyLimit = 32 << 20
@@ -68,7 +67,7 @@ func peekBody(r *http.Request, limit int64, budget *bodyBudget) *requestBody {
 // field returns the named field of b, the body of r.
 func (b *requestBody) field(r *http.Request, name string) httpsyntax.BodyField {
 	if b.err != nil {
-		return httpsyntax.BodyField{Doubt: requestinfo.Doubt{Cause: b.err.Error(), Unreadable: true}}
+		return httpsyntax.BodyField{BodyDoubt: httpsyntax.BodyDoubt{Cause: b.err.Error(), Unreadable: true}}
 	}
 	field, known := b.fields[name]
 	if !known {

@@ -3,7 +3,7 @@ package requestattr
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -47,12 +47,12 @@ func (t *Token) Claim(name string) (value string, verified bool, err error) {
 	return t.claims.Claim(name)
 }
 
-// List implements requestinfo.ClaimLists. t may be nil.
+// List implements httpsyntax.ClaimLists. t may be nil.
 func (t *Token) List(name string) []string {
 	if t == nil || t.err != nil {
 		return nil
 	}
-	if lists, ok := t.claims.(requestinfo.ClaimLists); ok {
+	if lists, ok := t.claims.(httpsyntax.ClaimLists); ok {
 		return lists.ClaimList(name)
 	}
 	return nil

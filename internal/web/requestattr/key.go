@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 

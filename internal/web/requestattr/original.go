@@ -7,10 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/httptext"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -93,16 +91,16 @@ func (o *Original) Claim(name string) (value string, verified bool, err error) {
 	return o.token.Claim(name)
 }
 
-// ClaimList implements requestinfo.ClaimLists.
+// ClaimList implements httpsyntax.ClaimLists.
 func (o *Original) ClaimList(name string) []string { return o.token.List(name) }
 
 // BodyDoubt keeps a request that may have a body from getting the default prices.
-func (o *Original) BodyDoubt(string) requestinfo.Doubt {
+func (o *Original) BodyDoubt(string) httpsyntax.BodyDoubt {
 	switch o.method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
-		return requestinfo.Doubt{}
+		return httpsyntax.BodyDoubt{}
 	}
-	return requestinfo.Doubt{Cause: "a gateway does not pass on the body; use middleware, or add another source to prices.by"}
+	return httpsyntax.BodyDoubt{Cause: "a gateway does not pass on the body; use middleware, or add another source to prices.by"}
 }
 
 // NewOriginal reconstructs the client's request from the gateway's request r. The gateway may
@@ -112,11 +110,11 @@ func NewOriginal(r *http.Request, gatewayPath string, client *clientaddr.Finder)
 	o.Peer, _ = clientaddr.Parse(r.RemoteAddr)
 	o.addr = client.BehindGateway(o.Peer, r)
 	o.ClientKey = client.Identify(o.addr)
-	if method := httptext.LastHeaderValue(r.Header, "X-Forwarded-Method", "X-Original-Method"); method != "" {
+	if method := httpsyntax.LastHeaderValue(r.Header, "X-Forwarded-Method", "X-Original-Method"); method != "" {
 		o.method = method
 	}
-	originalURL := httptext.LastHeaderValue(r.Header, "X-Original-Url")
-	if uri := httptext.LastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri"); uri != "" {
+	originalURL := httpsyntax.LastHeaderValue(r.Header, "X-Original-Url")
+	if uri := httpsyntax.LastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri"); uri != "" {
 		_, o.path, o.rawQuery = SplitTarget(uri)
 	} else if originalURL != "" {
 		_, o.path, o.rawQuery = SplitTarget(originalURL)
@@ -124,7 +122,7 @@ func NewOriginal(r *http.Request, gatewayPath string, client *clientaddr.Finder)
 		o.path = path
 		o.rawQuery = r.URL.RawQuery
 	}
-	if list := httptext.LastHeaderValue(r.Header, "X-Forwarded-Host"); list != "" {
+	if list := httpsyntax.LastHeaderValue(r.Header, "X-Forwarded-Host"); list != "" {
 		o.host = strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]) // written by the nearest proxy
 	} else if host, _, _ := SplitTarget(originalURL); host != "" {
 		o.host = host

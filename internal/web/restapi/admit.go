@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
@@ -110,8 +109,8 @@ func (a *API) setRouteLimit(c *admitCall) error {
 // matchPolicies finds out whether the policies need a lease, a missing address, or a withheld part of the request.
 func (c *admitCall) matchPolicies(set *policy.Set) {
 	var room [limitheader.UsualLimits]policy.Applied
-	applied := policyset.MatchAhead(room[:0], set, &c.Request)
-	c.needsLease = policyset.TakesSlots(applied)
+	applied := policy.MatchAhead(room[:0], set, &c.Request)
+	c.needsLease = policy.TakesSlots(applied)
 	c.noAddress = requestattr.AnyLacksAddress(applied)
 	missing := c.described.needs
 	if missing != nil && missing.Body > 0 {

@@ -9,8 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -35,16 +34,16 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 		decided = true
 	}
 
-	b = httptext.AppendBool(b, `{"allowed":`, allowed)
+	b = httpsyntax.AppendBool(b, `{"allowed":`, allowed)
 	b = response.appendFields(b)
-	b = httptext.AppendInt(b, `,"delay_ms":`, httptext.Ceil(d.Delay, time.Millisecond))
+	b = httpsyntax.AppendInt(b, `,"delay_ms":`, httpsyntax.Ceil(d.Delay, time.Millisecond))
 	b = appendNonEmpty(b, `,"lease":`, c.grant.Token)
 	if c.grant.TTL >= time.Millisecond {
-		b = httptext.AppendInt(b, `,"expires_in_ms":`, c.grant.TTL.Milliseconds())
+		b = httpsyntax.AppendInt(b, `,"expires_in_ms":`, c.grant.TTL.Milliseconds())
 	}
 	b = appendNonEmpty(b, `,"receipt":`, d.Receipt)
 	if allowed {
-		b = appendNonEmpty(b, `,"charged":`, charged.Encode(c.described.Record.All()))
+		b = appendNonEmpty(b, `,"charged":`, policy.EncodeCharged(c.described.Record.All()))
 	}
 	if c.untrustedProxy {
 		b = append(b, `,"untrusted_proxy":true`...)
@@ -69,12 +68,12 @@ func (a *API) trustsLoopback() bool {
 	return a.client.Trusts(netip.AddrFrom4([4]byte{127, 0, 0, 1})) || a.client.Trusts(netip.IPv6Loopback())
 }
 
-// appendNonEmpty is like httptext.AppendString, but leaves out the field if s is empty.
+// appendNonEmpty is like httpsyntax.AppendString, but leaves out the field if s is empty.
 func appendNonEmpty(b []byte, label, s string) []byte {
 	if s == "" {
 		return b
 	}
-	return httptext.AppendString(b, label, s)
+	return httpsyntax.AppendString(b, label, s)
 }
 
 // recordDecision writes what the Go middleware sends after the decision of c.
@@ -132,16 +131,16 @@ func (w *recorder) appendFields(b []byte) []byte {
 	}
 	slices.Sort(names)
 
-	b = httptext.AppendInt(b, `,"status":`, int64(w.status))
+	b = httpsyntax.AppendInt(b, `,"status":`, int64(w.status))
 	b = append(b, `,"headers":[`...)
 	opening := "["
 	for _, name := range names {
 		for _, value := range w.header[name] {
-			b = httptext.AppendString(b, opening, name)
-			b = httptext.AppendString(b, ",", value)
+			b = httpsyntax.AppendString(b, opening, name)
+			b = httpsyntax.AppendString(b, ",", value)
 			b = append(b, ']')
 			opening = ",["
 		}
 	}
-	return httptext.AppendString(b, `],"body":`, w.String())
+	return httpsyntax.AppendString(b, `],"body":`, w.String())
 }

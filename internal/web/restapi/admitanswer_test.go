@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
+	"github.com/murmurate/murmurate/policy"
 )
 
 func TestAnAnswerSaysThatLoopbackIsNotTrusted(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAnAnswerSaysThatLoopbackIsNotTrusted(t *testing.T) {
 		api := &API{shared: &shared{client: finder}}
 		var call admitCall
 		call.free = true
-		call.described.Record = new(charged.Record)
+		call.described.Record = new(policy.ChargeRecord)
 		answer := string(api.appendAnswer(nil, &call, new(recorder)))
 		if strings.Contains(answer, `"loopback_untrusted":true`) != want {
 			t.Errorf("trusted proxies %q: got %s", proxies, answer)

@@ -12,13 +12,11 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -108,12 +106,12 @@ func readApplicationKey(r *jsonreader.Reader, field string) (string, error) {
 }
 
 // readEnclosingCharges reads what an earlier admission has charged the same request.
-func readEnclosingCharges(r *jsonreader.Reader, field string) ([]charged.Counter, error) {
+func readEnclosingCharges(r *jsonreader.Reader, field string) ([]policy.ChargedCounter, error) {
 	text, err := r.Text(field)
 	if err != nil {
 		return nil, err
 	}
-	counters, ok := charged.Decode(text)
+	counters, ok := policy.DecodeCharged(text)
 	if !ok {
 		return nil, problem.Invalid(field, "must be the unchanged value of charged in an earlier answer for the same request")
 	}
@@ -205,8 +203,8 @@ func readClientAddress(r *jsonreader.Reader, field string) (netip.Addr, error) {
 // readOtherPaths reads a list of paths.
 func readOtherPaths(r *jsonreader.Reader, field string) (paths []string, err error) {
 	err = r.Array(field, func(i int) error {
-		if i == requestinfo.MaxOtherPaths {
-			return problem.Invalid(field, fmt.Sprintf("must have at most %d paths", requestinfo.MaxOtherPaths))
+		if i == httpsyntax.MaxOtherPaths {
+			return problem.Invalid(field, fmt.Sprintf("must have at most %d paths", httpsyntax.MaxOtherPaths))
 		}
 		path, err := readLatin1(r, field)
 		paths = append(paths, path)

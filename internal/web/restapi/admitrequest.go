@@ -7,12 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -26,7 +24,7 @@ const proxySettingLine = ":proxy-setting"
 type describedRequest struct {
 	requestattr.Attributes
 	path   string // as sent, even if net/url would refuse it
-	paths  requestinfo.Paths
+	paths  httpsyntax.Paths
 	ip     netip.Addr // the client's address, if the caller has found it
 	custom map[string]string
 
@@ -38,8 +36,8 @@ type describedRequest struct {
 	room struct {
 		request  http.Request
 		url      url.URL
-		record   charged.Record
-		charges  [1]charged.Counter
+		record   policy.ChargeRecord
+		charges  [1]policy.ChargedCounter
 		withheld [8]string
 	}
 }
@@ -103,9 +101,9 @@ func (d *describedRequest) withholds(header string) bool {
 	})
 }
 
-func (d *describedRequest) Path() string             { return d.path }
-func (d *describedRequest) Paths() requestinfo.Paths { return d.paths }
-func (d *describedRequest) Attr(name string) string  { return d.custom[name] }
+func (d *describedRequest) Path() string            { return d.path }
+func (d *describedRequest) Paths() httpsyntax.Paths { return d.paths }
+func (d *describedRequest) Attr(name string) string { return d.custom[name] }
 
 func (d *describedRequest) Header(name string) string {
 	d.require(needs{}, name)

@@ -16,8 +16,8 @@ import (
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // Node decides the checks of an [API]. See httpapi.Node.

@@ -5,7 +5,7 @@ import (
 	"net/textproto"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/nat64"
+	"github.com/murmurate/murmurate/internal/base/ipnet"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
@@ -124,5 +124,5 @@ func readAddress(r *jsonreader.Reader, form func(string) string) (netip.Addr, er
 		return netip.Addr{}, problem.Invalid("", // the message omits the value, which may be part of a key
 			"must be an IP address without port and zone, such as 203.0.113.9; leave it out if there is none")
 	}
-	return nat64.Unmap(addr), nil
+	return ipnet.Unmap(addr), nil
 }

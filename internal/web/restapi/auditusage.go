@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -107,7 +106,7 @@ func (a *API) auditPause(r *http.Request, request *policy.Request, d *policy.Dec
 
 // isRoutineReset reports whether an application may reset t all day, as a limiter does after each
 // successful login. A reset that names a limit can delete usage that is billed, so it never is.
-func isRoutineReset(t *policy.Target) bool { return policyset.IsInline(t.Policy) && t.Limit == "" }
+func isRoutineReset(t *policy.Target) bool { return policy.IsInline(t.Policy) && t.Limit == "" }
 
 // peekBeforeReset bounds how long the audit log delays a reset while the key's owner does not answer.
 const peekBeforeReset = time.Second

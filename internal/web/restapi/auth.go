@@ -5,9 +5,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/serve/budget"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
@@ -140,7 +139,7 @@ func (a *API) authorizeGateway(w http.ResponseWriter, r *http.Request) bool {
 			p = errNeedsGatewayToken
 		}
 	}
-	httptext.SetHeader(w.Header(), gatewayStatus, unauthorized)
+	httpsyntax.SetHeader(w.Header(), gatewayStatus, unauthorized)
 	a.reject(w, r, p)
 	return false
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
@@ -100,8 +100,8 @@ const maxPooledResults = 256 << 10
 // writeEncoded answers 200 with a JSON body.
 func writeEncoded(w http.ResponseWriter, body []byte) {
 	h := w.Header()
-	h["Content-Type"] = httptext.JSONType
-	h["Cache-Control"] = httptext.NoStore
-	httptext.SetHeader(h, "Content-Length", strconv.Itoa(len(body)))
+	h["Content-Type"] = httpsyntax.JSONType
+	h["Cache-Control"] = httpsyntax.NoStore
+	httpsyntax.SetHeader(h, "Content-Length", strconv.Itoa(len(body)))
 	_, _ = w.Write(body) // fails only if the client has gone
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/base/bom"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
@@ -36,7 +36,7 @@ func compressed(h http.Header, body []byte) bool {
 // toUTF8 decodes a body that starts with a byte order mark, and returns any
 // other unchanged.
 func toUTF8(body []byte) ([]byte, error) {
-	text, err := bom.Decode(body)
+	text, err := plaintext.Decode(body)
 	if err != nil {
 		return nil, errUTF16
 	}

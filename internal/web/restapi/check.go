@@ -5,9 +5,8 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
-	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/policy"
@@ -62,14 +61,14 @@ func failureField(d *policy.Decision, err error) []byte {
 	if err == nil || !refusal.Undecided(d) {
 		return nil
 	}
-	return httptext.AppendString(nil, `"detail":`, err.Error())
+	return httpsyntax.AppendString(nil, `"detail":`, err.Error())
 }
 
 // restoreZeroCost adjusts d if the caller asked for cost 0, which is evaluated as a peek of
 // cost 1.
 func (c *checkRequest) restoreZeroCost(d *policy.Decision) {
 	if c.free {
-		zerocost.Finish(d)
+		policy.FinishZeroCost(d)
 	}
 }
 
@@ -90,8 +89,8 @@ func (a *API) writeDecision(w http.ResponseWriter, buf *buffers, d *policy.Decis
 // because an admission is valid only once.
 func (a *API) writeDecisionHead(w http.ResponseWriter, d *policy.Decision, status int) {
 	h := w.Header()
-	h["Content-Type"] = httptext.JSONType
-	h["Cache-Control"] = httptext.NoStore
+	h["Content-Type"] = httpsyntax.JSONType
+	h["Cache-Control"] = httpsyntax.NoStore
 	a.headers.Write(h, d, status != http.StatusOK)
 	w.WriteHeader(status)
 }

@@ -9,12 +9,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
-	"github.com/murmurate/murmurate/internal/web/charged"
-	"github.com/murmurate/murmurate/internal/web/httptext"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -75,7 +73,7 @@ func (a *API) execute(ctx context.Context, r *http.Request, buf *buffers, calls 
 		var call wire.Call
 		switch {
 		case !a.prepareCall(&call, data, set, &replies[i]):
-		case call.Op == wire.Check && !call.Reserve && !charged.RecordOf(call.Request.Attributes).IsNested():
+		case call.Op == wire.Check && !call.Reserve && !policy.ChargeRecordOf(call.Request.Attributes).IsNested():
 			buf.checks = append(buf.checks, call.Request)
 			checks = append(checks, i)
 		default:
@@ -113,13 +111,13 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}
-	applied := policyset.MatchAhead(nil, set, new(call.Request))
+	applied := policy.MatchAhead(nil, set, new(call.Request))
 	if call.Snapshot != nil {
 		reply.Missing = call.Snapshot.Missing()
 	}
 	if call.Op == wire.Admit {
 		call.Op = wire.Check
-		if policyset.TakesSlots(applied) {
+		if policy.TakesSlots(applied) {
 			call.Op = wire.Acquire
 		}
 	}
@@ -174,7 +172,7 @@ func (a *API) writeReplies(w http.ResponseWriter, r *http.Request, replies [][]b
 	body := batchResponses.Get().(*[]byte)
 	*body = answer.Append((*body)[:0])
 	h := w.Header()
-	h["Cache-Control"] = httptext.NoStore
+	h["Cache-Control"] = httpsyntax.NoStore
 	h.Set("Content-Type", wire.MediaType)
 	h.Set("Content-Length", strconv.Itoa(len(*body)))
 	_, _ = w.Write(*body) // fails only if the client has gone

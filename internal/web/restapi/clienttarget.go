@@ -3,7 +3,6 @@ package restapi
 import (
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -45,7 +44,7 @@ func (a *API) resetLimiter(w http.ResponseWriter, r *http.Request) {
 	case !a.inlineLimits.Load():
 		problem.Write(w, problem.Of(errInlineOff))
 	default:
-		declared := r.WithContext(policyset.Declare(r.Context(), p))
+		declared := r.WithContext(policy.Declare(r.Context(), p))
 		a.reset(w, declared, &policy.Target{Policy: p.Name, Key: call.Request.Key})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -35,7 +34,7 @@ func (a *API) policiesFor(name string) knownPolicies {
 	own := a.node.Policies()
 	_, err := own.Policy(name)
 	isOwn := err == nil && name != policy.DefaultName // the built-in policy gives way to a configured one
-	if isOwn || policyset.IsInline(name) {
+	if isOwn || policy.IsInline(name) {
 		return knownPolicies{Set: own}
 	}
 	return a.clusterPolicies()
@@ -50,7 +49,7 @@ func (k knownPolicies) lacks(name string) error {
 // mayLack returns a policy.ErrInput if the named policy is not known, but an unread member may have it.
 func (k knownPolicies) mayLack(name string) error {
 	if _, err := k.Policy(name); err != nil {
-		return policyset.Unread(name, k.unread)
+		return policy.Unread(name, k.unread)
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package restapi
 import (
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/cost/zerocost"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
@@ -152,7 +151,7 @@ func (c *checkRequest) finish() error {
 	case c.Costs != nil && (c.free || (c.Cost != 0 && !onlyAmounts(*c.Costs))):
 		return errBothCosts
 	case c.free:
-		zerocost.Prepare(&c.Request)
+		policy.PrepareZeroCost(&c.Request)
 	}
 	return nil
 }

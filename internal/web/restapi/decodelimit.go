@@ -7,8 +7,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 var limitNames = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at", "spill_to"}

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/cost/tokenusage"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/tokenusage"
 )
 
 var (

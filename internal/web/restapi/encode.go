@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -18,26 +18,26 @@ func appendDecision(b []byte, d *policy.Decision) []byte {
 // appendDecisionWith appends d as JSON. It includes the "cost" field if cost is set, and calls
 // limit to append each limit.
 func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]byte, *policy.LimitResult) []byte) []byte {
-	b = httptext.AppendBool(b, `{"allowed":`, d.Allowed)
-	b = httptext.AppendString(b, `,"policy":`, d.Policy)
-	b = httptext.AppendInt(b, `,"limit":`, d.Limit)
-	b = httptext.AppendInt(b, `,"remaining":`, d.Remaining)
+	b = httpsyntax.AppendBool(b, `{"allowed":`, d.Allowed)
+	b = httpsyntax.AppendString(b, `,"policy":`, d.Policy)
+	b = httpsyntax.AppendInt(b, `,"limit":`, d.Limit)
+	b = httpsyntax.AppendInt(b, `,"remaining":`, d.Remaining)
 	if cost {
-		b = httptext.AppendInt(b, `,"cost":`, d.Cost)
+		b = httpsyntax.AppendInt(b, `,"cost":`, d.Cost)
 	}
 	b = appendMillis(b, `,"retry_after_ms":`, d.RetryAfter)
 	b = appendMillis(b, `,"reset_after_ms":`, d.ResetAfter)
 	b = appendMillis(b, `,"delay_ms":`, d.Delay)
-	b = httptext.AppendPlain(b, `,"source":`, d.Source.String())
+	b = httpsyntax.AppendPlain(b, `,"source":`, d.Source.String())
 	if d.Cause != 0 {
-		b = httptext.AppendPlain(b, `,"cause":`, d.Cause.String())
+		b = httpsyntax.AppendPlain(b, `,"cause":`, d.Cause.String())
 	}
-	b = httptext.AppendBool(b, `,"shadow":`, d.Shadow)
+	b = httpsyntax.AppendBool(b, `,"shadow":`, d.Shadow)
 	b = append(b, `,"denied_by":[`...)
 	separator := ""
 	for i := range d.Limits {
 		if l := &d.Limits[i]; !l.Allowed && (d.Allowed || !l.Shadow) { // as Decision.DeniedBy
-			b = httptext.AppendString(b, separator, l.Name)
+			b = httpsyntax.AppendString(b, separator, l.Name)
 			separator = ","
 		}
 	}
@@ -53,23 +53,23 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 		b = append(b, `,"repeated":true`...)
 	}
 	if d.Receipt != "" {
-		b = httptext.AppendString(b, `,"receipt":`, d.Receipt)
+		b = httpsyntax.AppendString(b, `,"receipt":`, d.Receipt)
 	}
 	if d.CacheFor > 0 {
-		b = httptext.AppendInt(b, `,"cache_ms":`, d.CacheFor.Milliseconds()) // rounded down, unlike a wait
+		b = httpsyntax.AppendInt(b, `,"cache_ms":`, d.CacheFor.Milliseconds()) // rounded down, unlike a wait
 	}
 	return append(b, '}')
 }
 
 // appendLimit appends the result of one limit as JSON.
 func appendLimit(b []byte, l *policy.LimitResult) []byte {
-	b = httptext.AppendString(b, `{"name":`, l.Name)
-	b = httptext.AppendInt(b, `,"limit":`, l.Limit)
+	b = httpsyntax.AppendString(b, `{"name":`, l.Name)
+	b = httpsyntax.AppendInt(b, `,"limit":`, l.Limit)
 	if l.Capacity != l.Limit && l.Capacity > 0 {
-		b = httptext.AppendInt(b, `,"capacity":`, l.Capacity)
+		b = httpsyntax.AppendInt(b, `,"capacity":`, l.Capacity)
 	}
-	b = httptext.AppendInt(b, `,"remaining":`, l.Remaining)
-	b = httptext.AppendBool(b, `,"allowed":`, l.Allowed)
+	b = httpsyntax.AppendInt(b, `,"remaining":`, l.Remaining)
+	b = httpsyntax.AppendBool(b, `,"allowed":`, l.Allowed)
 	b = appendMillis(b, `,"retry_after_ms":`, l.RetryAfter)
 	reset := l.ResetAfter
 	if l.Lifetime { // also while it is unused
@@ -79,7 +79,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 	b = appendMillis(b, `,"next_unit_ms":`, l.NextUnit)
 	b = appendMillis(b, `,"window_ms":`, l.Window)
 	if l.Details == nil {
-		b = httptext.AppendPlain(b, `,"unit":`, l.Unit.String())
+		b = httpsyntax.AppendPlain(b, `,"unit":`, l.Unit.String())
 	} else {
 		b = appendDetails(b, l)
 	}
@@ -87,7 +87,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 		b = append(b, `,"soft":true`...)
 	}
 	if l.Excess > 0 {
-		b = httptext.AppendInt(b, `,"excess":`, l.Excess)
+		b = httpsyntax.AppendInt(b, `,"excess":`, l.Excess)
 	}
 	if l.Cooling {
 		b = append(b, `,"cooling":true`...)
@@ -97,7 +97,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 
 // appendDetails appends the unit, money and crossed thresholds of a limit that has Details.
 func appendDetails(b []byte, l *policy.LimitResult) []byte {
-	b = httptext.AppendString(b, `,"unit":`, l.UnitLabel())
+	b = httpsyntax.AppendString(b, `,"unit":`, l.UnitLabel())
 	if l.Unit == limiter.Money {
 		b = appendMoney(b, l)
 	}
@@ -123,7 +123,7 @@ func appendWait(b []byte, d time.Duration) []byte {
 	if d == limiter.Never {
 		return append(b, "-1"...)
 	}
-	return httptext.AppendDecimal(b, httptext.Ceil(d, time.Millisecond))
+	return httpsyntax.AppendDecimal(b, httpsyntax.Ceil(d, time.Millisecond))
 }
 
 // writeJSON answers 200 with v.
@@ -134,6 +134,6 @@ func writeJSON(w http.ResponseWriter, v any) {
 
 func setJSONHeaders(w http.ResponseWriter) {
 	h := w.Header()
-	h["Content-Type"] = httptext.JSONType
-	h["Cache-Control"] = httptext.NoStore
+	h["Content-Type"] = httpsyntax.JSONType
+	h["Cache-Control"] = httpsyntax.NoStore
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -125,7 +124,7 @@ func (e *explanationJSON) addLimits(applied *policy.Applied) {
 	}
 	for i := range limits {
 		if limits[i].Anchor > 0 && limits[i].Calendar != limiter.Day {
-			e.Anchors[limits[i].Name] = billinganchor.Day(limits[i].Anchor)
+			e.Anchors[limits[i].Name] = limiter.AnchorDay(limits[i].Anchor)
 		}
 	}
 }

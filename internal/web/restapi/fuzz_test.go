@@ -13,9 +13,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/murmurate/murmurate/internal/web/problem"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // looseCheck is a check as encoding/json reads it.

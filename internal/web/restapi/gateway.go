@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/overload/load"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
+	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
@@ -72,7 +72,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	ctx := withLazyTimeout(r.Context(), u.wait)
 	defer ctx.stop()
 	if u.wait <= shortGatewayWait {
-		ctx.priority = load.Prompt
+		ctx.priority = overload.Prompt
 	}
 	if u.wait == defaultGatewayWait {
 		ctx.ownExtra = defaultGatewayOwnerWait - defaultGatewayWait
@@ -111,13 +111,13 @@ func refuseInputForGateway(w http.ResponseWriter, r *http.Request, err error, ma
 func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitheader.Limit) {
 	h := w.Header()
 	if isDegraded(d) {
-		httptext.SetHeader(h, gatewayStatus, degraded)
+		httpsyntax.SetHeader(h, gatewayStatus, degraded)
 	}
 	if len(limits) > 0 {
 		a.cors.Admit(h, r.Header)
 	}
-	h["Cache-Control"] = httptext.NoStore
-	h["Content-Length"] = httptext.NoBytes
+	h["Cache-Control"] = httpsyntax.NoStore
+	h["Content-Length"] = httpsyntax.NoBytes
 	w.WriteHeader(http.StatusOK)
 }
 
@@ -130,7 +130,7 @@ func (a *API) denyForGateway(w http.ResponseWriter, original *requestattr.Origin
 	a.cors.Refuse(h, original.Method(), r.Header)
 	response := a.refusals.Prepare(h, r, refusal.RequestLine{Method: original.Method(), Path: original.Path()}, d, limits)
 	if status, ok := mapping.replacement(response.Problem.Status, refusal.Undecided(d)); ok {
-		httptext.SetHeader(h, gatewayStatus, strconv.Itoa(response.Problem.Status))
+		httpsyntax.SetHeader(h, gatewayStatus, strconv.Itoa(response.Problem.Status))
 		response.Problem.Status = status
 	}
 	if mapping.forbidden && refusal.GRPCTypeOf(r) == "" {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/refusal"
 )
 
@@ -22,7 +22,7 @@ var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 // repeatBody copies the body of response into gatewayBodyHeader.
 func repeatBody(h http.Header, response *refusal.Response) {
 	if response.HasBody {
-		httptext.SetHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.Body))
+		httpsyntax.SetHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.Body))
 		return
 	}
 	p := *response.Problem
@@ -30,7 +30,7 @@ func repeatBody(h http.Header, response *refusal.Response) {
 		// nginx has asked for denials as 403, and sends them to its client as 429.
 		p.Status = http.StatusTooManyRequests
 	}
-	httptext.SetHeader(h, gatewayBodyHeader, strings.TrimSpace(string(p.EncodeForCaller())))
+	httpsyntax.SetHeader(h, gatewayBodyHeader, strings.TrimSpace(string(p.EncodeForCaller())))
 }
 
 // fitGatewayHeaders drops optional headers until h fits into a gateway's buffer.

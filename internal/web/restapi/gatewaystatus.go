@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -33,7 +33,7 @@ func statusMappingOf(h http.Header, query, clientQuery string) (m statusMapping,
 	if err != nil {
 		return m, err
 	}
-	value := httptext.LastHeaderValue(h, deny5xxHeader)
+	value := httpsyntax.LastHeaderValue(h, deny5xxHeader)
 	if value == "" {
 		return m, nil
 	}

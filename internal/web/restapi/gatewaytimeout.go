@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -48,7 +48,7 @@ func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 	if !ok {
 		return u, nil
 	}
-	target := httptext.LastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
+	target := httpsyntax.LastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
 	value, _, appended := strings.Cut(rest, "/")
 	if target == "" || (appended && hasPath(target, r.URL.Path[len(gatewayPath):])) {
 		return u, nil

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -40,7 +39,7 @@ type silenceNode interface {
 // silencesOf returns, by policy, for how long the one-line limits have had no check. It asks only if one of overrides needs that.
 func (a *API) silencesOf(ctx context.Context, overrides []policy.RuntimeOverride) map[string]policy.Silence {
 	node, ok := a.node.(silenceNode)
-	hasInline := slices.ContainsFunc(overrides, func(o policy.RuntimeOverride) bool { return policyset.IsInline(o.Policy) })
+	hasInline := slices.ContainsFunc(overrides, func(o policy.RuntimeOverride) bool { return policy.IsInline(o.Policy) })
 	if !ok || !hasInline {
 		return nil
 	}
@@ -55,14 +54,14 @@ func (o *overrideJSON) addSilence(s policy.Silence) {
 	o.IdleMS = new(s.For.Milliseconds())
 	o.Abandoned = s.Abandoned
 	if s.Abandoned {
-		o.Warnings = []string{policyset.SilenceProblem(s)}
+		o.Warnings = []string{policy.SilenceProblem(s)}
 	}
 }
 
 // setWith returns the set that has the named policy, if any has. An inline policy need not be listed.
 func (a *API) setWith(name string) (*policy.Set, error) {
 	node, listsInline := a.node.(inlineNode)
-	if !listsInline || !policyset.IsInline(name) {
+	if !listsInline || !policy.IsInline(name) {
 		return a.policiesFor(name).Set, nil
 	}
 	listed := node.InlinePolicies(context.Background())

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/base/pasted"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
@@ -39,7 +39,7 @@ func pathPolicyAndKey(r *http.Request) (policyName, key string, err error) {
 	if strings.Count(r.URL.EscapedPath(), "/") > strings.Count(keyPath, "/") {
 		return "", "", problem.Invalid("key", "must have its slashes escaped as %2F")
 	}
-	return r.PathValue("policy"), pasted.Key(r.PathValue("key")), nil
+	return r.PathValue("policy"), plaintext.PastedKey(r.PathValue("key")), nil
 }
 
 // peekKey serves GET /v1/keys/{policy}/{key}. The status is 200 even if the key has no units
@@ -112,7 +112,7 @@ func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters
 		b = appendCounter(b, &l.LimitResult, now)
 		b = appendList(b[:len(b)-1], `,"tiers":`, l.Tiers)
 		if l.CountFrom != "" {
-			b = httptext.AppendString(b, `,"count_from":`, l.CountFrom)
+			b = httpsyntax.AppendString(b, `,"count_from":`, l.CountFrom)
 		}
 		if l.Override {
 			b = append(b, `,"override":true`...)
@@ -139,7 +139,7 @@ func (a *API) foundFields(c *policy.Counters) (b []byte) {
 		b = strconv.AppendBool(append(b, `,"found":`...), !c.NotFound)
 	}
 	if c.Hint != "" {
-		b = httptext.AppendString(b, `,"hint":`, c.Hint)
+		b = httpsyntax.AppendString(b, `,"hint":`, c.Hint)
 	}
 	return appendList(b, `,"needs":`, c.Needs)
 }
@@ -159,7 +159,7 @@ func tierOf(r *http.Request) (string, error) {
 // policy's tiers.
 func (a *API) tierFields(policyName, tier string) []byte {
 	if tier != "" {
-		return httptext.AppendString(nil, `,"tier":`, tier)
+		return httpsyntax.AppendString(nil, `,"tier":`, tier)
 	}
 	p, err := a.policiesFor(policyName).Policy(policyName)
 	if err != nil {
@@ -292,11 +292,11 @@ func appendKey(b []byte, d *policy.Decision, others []byte) []byte {
 // when it ends.
 func appendCounter(b []byte, l *policy.LimitResult, now time.Time) []byte {
 	b = appendLimit(b, l)
-	b = httptext.AppendString(b[:len(b)-1], `,"algorithm":`, l.Algorithm.String())
+	b = httpsyntax.AppendString(b[:len(b)-1], `,"algorithm":`, l.Algorithm.String())
 	if used, ok := l.Used(); ok {
-		b = httptext.AppendInt(b, `,"used":`, used)
+		b = httpsyntax.AppendInt(b, `,"used":`, used)
 		if at, ok := l.Resets(now); ok {
-			b = httptext.AppendString(b, `,"resets_at":`, formatReset(at, l.Zone))
+			b = httpsyntax.AppendString(b, `,"resets_at":`, formatReset(at, l.Zone))
 		}
 	}
 	return append(b, '}')

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/overload/load"
+	"github.com/murmurate/murmurate/internal/overload"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A
@@ -16,7 +16,7 @@ type lazyTimeout struct {
 	deadline time.Time
 	// ownExtra is how much longer the node may wait for its own disk or standby.
 	ownExtra time.Duration
-	priority load.Priority
+	priority overload.Priority
 
 	mu      sync.Mutex
 	started context.Context // nil until it is used
@@ -39,10 +39,10 @@ func (c *lazyTimeout) Done() <-chan struct{} { return c.start().Done() }
 func (c *lazyTimeout) Err() error            { return c.start().Err() }
 
 func (c *lazyTimeout) Value(key any) any {
-	if key == (latereply.OwnDeadline{}) && c.ownExtra > 0 {
+	if key == (limiter.OwnDeadline{}) && c.ownExtra > 0 {
 		return c.deadline.Add(c.ownExtra)
 	}
-	if key == (load.PriorityKey{}) {
+	if key == (overload.PriorityKey{}) {
 		return c.priority
 	}
 	return c.start().Value(key)

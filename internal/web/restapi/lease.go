@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/callertimeout"
-	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/refusal"
@@ -96,7 +96,7 @@ func (a *API) release(w http.ResponseWriter, r *http.Request) {
 // leaseFields returns the JSON fields of a lease, to add to its decision.
 func leaseFields(g *policy.Grant) []byte {
 	const otherBytes = 48
-	b := httptext.AppendString(make([]byte, 0, len(g.Token)+otherBytes), `"lease":`, g.Token)
+	b := httpsyntax.AppendString(make([]byte, 0, len(g.Token)+otherBytes), `"lease":`, g.Token)
 	return appendMillis(b, `,"expires_in_ms":`, g.TTL.Truncate(time.Millisecond)) // rounded down, so the client renews in time
 }
 

@@ -1,8 +1,7 @@
 package restapi
 
 import (
-	"github.com/murmurate/murmurate/internal/cost/signedcost"
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
@@ -29,7 +28,7 @@ func readCharge(r *jsonreader.Reader, currency string) (policy.Amount, error) {
 	}
 	parse := policy.ParseCharge
 	if r.Signed {
-		parse = signedcost.ParseCharge
+		parse = policy.ParseSignedCharge
 	}
 	amount, err := parse(currency, text)
 	if err != nil {
@@ -59,7 +58,7 @@ func onlyAmounts(costs policy.Costs) bool {
 
 // appendMoney appends the "money" field, which repeats the numbers of a money limit as decimals.
 func appendMoney(b []byte, l *policy.LimitResult) []byte {
-	b = httptext.AppendString(b, `,"money":{"currency":`, l.Currency())
+	b = httpsyntax.AppendString(b, `,"money":{"currency":`, l.Currency())
 	b = appendAmount(b, `,"limit":`, l.Limit)
 	b = appendAmount(b, `,"remaining":`, l.Remaining)
 	if used, ok := l.Used(); ok {
@@ -71,5 +70,5 @@ func appendMoney(b []byte, l *policy.LimitResult) []byte {
 }
 
 func appendAmount(b []byte, label string, millionths int64) []byte {
-	return httptext.AppendPlain(b, label, policy.Amount(millionths).String())
+	return httpsyntax.AppendPlain(b, label, policy.Amount(millionths).String())
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -20,7 +19,7 @@ import (
 
 // permitBilling reports whether the caller may do to the usage in a policy what o does. If not, it has answered.
 func (a *API) permitBilling(w http.ResponseWriter, r *http.Request, policyName string, o *overrideRequest) bool {
-	if a.refusal(r, access.Manage) == nil || policyset.IsInline(policyName) { // an inline limit is never durable
+	if a.refusal(r, access.Manage) == nil || policy.IsInline(policyName) { // an inline limit is never durable
 		return true
 	}
 	name, err := o.divertedLimit(a.policiesFor(policyName).Set, policyName)

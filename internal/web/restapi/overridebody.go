@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -124,7 +123,7 @@ func readOverride(data []byte, names []string, set *policy.Set, policyName strin
 		}
 		return err
 	})
-	if policyset.IsInline(policyName) {
+	if policy.IsInline(policyName) {
 		return o, joinInputErrors(errs) // the node checks the rest, once it has named the limits
 	}
 	readable := !slices.ContainsFunc(errs, func(f *policy.InputError) bool {

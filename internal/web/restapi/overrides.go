@@ -10,9 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/resources"
-	"github.com/murmurate/murmurate/internal/web/httptext"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -114,7 +113,7 @@ func newOverrideJSON(o *policy.RuntimeOverride, set knownPolicies) overrideJSON 
 		Unlimited:   o.Override.Unlimited,
 		Blocked:     o.Override.Blocked,
 		InForce:     inForce(o, set.Set),
-		ExpiresInMS: httptext.Ceil(o.Expires, time.Millisecond),
+		ExpiresInMS: httpsyntax.Ceil(o.Expires, time.Millisecond),
 		SetOn:       o.Node,
 		CreatedAt:   o.Created.UTC().Truncate(time.Second),
 		Note:        o.Override.Note,
@@ -152,7 +151,7 @@ func changeSpecs(o *policy.Override) (specs policy.LimitSpecs) {
 // inForce reports whether o has an effect: its policy exists and, if o sets limits, the policy
 // has one of them in the same currency.
 func inForce(o *policy.RuntimeOverride, set *policy.Set) bool {
-	if policyset.IsInline(o.Policy) {
+	if policy.IsInline(o.Policy) {
 		return true // any check may declare it
 	}
 	p, err := set.Policy(o.Policy)
@@ -171,7 +170,7 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 	name := r.URL.Query().Get("policy")
 	all := a.overridesOfPolicy(r.Context(), name)
 	set := a.policiesFor(name)
-	if name != "" && !policyset.IsInline(name) && len(all) == 0 { // a removed policy may still have overrides
+	if name != "" && !policy.IsInline(name) && len(all) == 0 { // a removed policy may still have overrides
 		if err := set.lacks(name); err != nil {
 			problem.Write(w, problem.Of(err))
 			return

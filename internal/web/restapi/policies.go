@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -97,7 +96,7 @@ func newPolicyJSON(p *policy.Policy, forms []limiter.Limit) policyJSON {
 		RequireKey:    p.RequireKey,
 		StoreKeys:     p.StoreKeys,
 		Protect:       p.Protect,
-		KeepUsage:     formatKeepUsage(policyset.KeepUsage(p, forms)),
+		KeepUsage:     formatKeepUsage(policy.KeepUsage(p, forms)),
 		Limits:        p.Specs(),
 		Tiers:         newTiersJSON(&p.Tiers),
 		Overrides:     len(p.Overrides),

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -78,7 +77,7 @@ var _ ScopableNode = (*scopedNode)(nil)
 
 // reworded returns err, unless that is about an unknown policy. The node's text may then suggest a policy of others.
 func (n *scopedNode) reworded(err error, policyName string) error {
-	if err == nil || !errors.Is(err, policy.ErrUnknownPolicy) || policyset.IsInline(policyName) {
+	if err == nil || !errors.Is(err, policy.ErrUnknownPolicy) || policy.IsInline(policyName) {
 		return err
 	}
 	_, own := n.Policies().Policy(policyName)

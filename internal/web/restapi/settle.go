@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/cost/unpriced"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -41,7 +40,7 @@ func (s *settlement) applySkipping(ctx context.Context, node Node) (d policy.Dec
 		d, err = s.apply(ctx, node)
 		return d, nil, err
 	}
-	skipped, err = unpriced.Skip(*s.costs, func(costs policy.Costs) (err error) {
+	skipped, err = policy.SkipUnpriced(*s.costs, func(costs policy.Costs) (err error) {
 		attempt := settlement{receipt: s.receipt, costs: &costs}
 		d, err = attempt.apply(ctx, node)
 		return err

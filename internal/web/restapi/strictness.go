@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -31,7 +30,7 @@ func newStrictness(set *policy.Set) *strictness {
 	policies := set.Policies()
 	for i := range policies {
 		p := &policies[i]
-		if policyset.IsStrict(p) {
+		if policy.IsStrict(p) {
 			lists.Strict = append(lists.Strict, p.Name)
 		} else {
 			lists.Ordinary = append(lists.Ordinary, p.Name)

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/pasted"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/internal/web/jsonreader"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
@@ -50,7 +50,7 @@ func (a *API) readTarget(w http.ResponseWriter, r *http.Request, names []string)
 // around a pasted address as the node does, so that warnings and the audit log are about the same key.
 func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	t, err := a.decodeSelection(data, names, true)
-	t.Key = pasted.Key(t.Key)
+	t.Key = plaintext.PastedKey(t.Key)
 	return t, err
 }
 
@@ -81,7 +81,7 @@ func (a *API) decodeSelection(data []byte, names []string, needsPolicy bool) (ta
 			t.Key, err = r.Text(name)
 		case "attributes":
 			selectors++
-			t.Attributes, err = readAttributes(&r, pasted.Key)
+			t.Attributes, err = readAttributes(&r, plaintext.PastedKey)
 		case "cidr":
 			selectors++
 			t.Network, err = readCIDR(&r, name)
@@ -154,7 +154,7 @@ func readCIDR(r *jsonreader.Reader, field string) (netip.Prefix, error) {
 	if err != nil {
 		return netip.Prefix{}, err
 	}
-	network, err := policy.ParseAddressRange(pasted.Key(text))
+	network, err := policy.ParseAddressRange(plaintext.PastedKey(text))
 	if err != nil {
 		return netip.Prefix{}, problem.Invalid(field, err.Error())
 	}

@@ -7,9 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/monitor/listenerlabel"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -32,7 +30,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var unknown error
-	if q.Policy != "" && q.Policy != policy.InlineName && !policyset.IsInline(q.Policy) && !listenerlabel.Is(q.Policy) {
+	if q.Policy != "" && q.Policy != policy.InlineName && !policy.IsInline(q.Policy) && !policy.IsListenerLabel(q.Policy) {
 		unknown = a.policiesFor(q.Policy).lacks(q.Policy)
 	}
 	report := a.node.(topNode).TopKeys(r.Context(), q)
@@ -51,7 +49,7 @@ func topQuery(values url.Values) (topkeys.Query, error) {
 			return q, problem.Invalid(name, "must be given at most once")
 		}
 	}
-	if q.Policy != "" && !policy.ValidName(strings.TrimPrefix(q.Policy, policy.InlinePrefix)) && !listenerlabel.Is(q.Policy) {
+	if q.Policy != "" && !policy.ValidName(strings.TrimPrefix(q.Policy, policy.InlinePrefix)) && !policy.IsListenerLabel(q.Policy) {
 		return q, problem.Invalid("policy", policy.NameRule+", or inline:NAME, redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
 	}
 	if text := values.Get("limit"); text != "" {

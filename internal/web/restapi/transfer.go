@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/httptext"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 )
 
 // transferIdle replaces the server's timeouts, which bound a whole request. A backup or a list
@@ -44,7 +44,7 @@ func (t *transfer) Write(b []byte) (int, error) {
 	if !t.started {
 		t.started = true
 		t.w.Header().Set("Content-Type", t.contentType)
-		t.w.Header()["Cache-Control"] = httptext.NoStore
+		t.w.Header()["Cache-Control"] = httpsyntax.NoStore
 	}
 	t.extendWriteDeadline()
 	n, err := t.w.Write(b)

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/internal/serve/budget"
-	"github.com/murmurate/murmurate/internal/web/httptext"
 	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
@@ -46,7 +46,7 @@ func (a *API) listUsage(w http.ResponseWriter, r *http.Request) {
 
 // writeUsagePage answers with one page as JSON.
 func (a *API) writeUsagePage(w *budget.Download, r *http.Request, q *policy.UsageQuery) {
-	out := &transfer{w: w, contentType: httptext.JSONType[0]}
+	out := &transfer{w: w, contentType: httpsyntax.JSONType[0]}
 	err := a.sendUsagePage(r.Context(), w, out, q, func(body io.Writer, page *policy.UsagePage) {
 		_ = usagelist.WritePage(body, q.Policy, page) // body is in memory
 	})

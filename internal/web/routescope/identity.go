@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // These end the pattern of a limit whose router does not tell the route. They keep it apart from a

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // Limit is one call of httpapi.Limit. It is safe for concurrent use.

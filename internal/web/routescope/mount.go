@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // Mount is a limit around one handler. It is safe for concurrent use.

@@ -9,7 +9,7 @@ import (
 	"weak"
 
 	"github.com/murmurate/murmurate/internal/doctor"
-	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // Scope holds what the limits of one node or client have in common. Whoever starts one sets the

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/web/routelimit"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
 // ties numbers the limits that have the same identity. The scope's lock guards it.

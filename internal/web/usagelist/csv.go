@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -58,7 +58,7 @@ func AppendCount(b []byte, row *policy.UsageRow, n int64) []byte {
 
 // appendTextCell appends text so that neither a spreadsheet nor a terminal acts on it.
 func appendTextCell(b []byte, text string) []byte {
-	text = escape.Line(text)
+	text = plaintext.EscapeLine(text)
 	first, _ := utf8.DecodeRuneInString(strings.TrimLeft(text, " "))
 	if strings.ContainsRune(formulaStarts, first) {
 		text = "'" + text

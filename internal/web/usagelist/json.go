@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/escape"
+	"github.com/murmurate/murmurate/internal/base/plaintext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -107,7 +107,7 @@ func appendString(b []byte, s string) []byte {
 	for _, c := range []byte(s) {
 		if !isPlain[c] {
 			quoted, _ := json.Marshal(s) // a string cannot fail
-			return append(b, escape.JSON(string(quoted))...)
+			return append(b, plaintext.EscapeJSON(string(quoted))...)
 		}
 	}
 	b = append(b, '"')

@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/base/background"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -13,7 +13,7 @@ const partBytes = 64 << 10
 
 // writeRows appends n rows to b, and writes it whenever it is full. It returns what is left to write.
 func writeRows(w io.Writer, b []byte, n int, appendRow func(b []byte, i int) []byte) (rest []byte, err error) {
-	var pacer background.Pacer
+	var pacer sched.Pacer
 	b = slices.Grow(b, 2*partBytes)
 	for i := 0; i < n && err == nil; i++ {
 		pacer.Pace()

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -34,7 +33,7 @@ func (c *coder) calendar(l *policy.LimitResult) {
 		return
 	}
 	w := windows{limit.Algorithm, limit.Align, limit.Calendar, limit.Period, limit.Anchor + int(limit.StartsAt/time.Minute)*anchorRange, ""}
-	if billinganchor.Is(limit.Anchor) {
+	if limiter.IsCycle(limit.Anchor) {
 		w.anchor = limit.Anchor
 	}
 	if limit.Zone != nil {
@@ -62,7 +61,7 @@ const maxTemplates = 4096
 // template returns a result whose definition has the windows w. A time zone that this
 // machine does not know is taken for UTC.
 func (w windows) template() policy.LimitResult {
-	if billinganchor.Is(w.anchor) {
+	if limiter.IsCycle(w.anchor) {
 		return w.cycleTemplate()
 	}
 	if cached, ok := templates.Load(w); ok {

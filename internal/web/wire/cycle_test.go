@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limits/billinganchor"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -14,7 +14,7 @@ var yearly = policy.LimitSpec{Algorithm: "quota", Rate: "5/year", Timezone: "Asi
 func TestCycleArrivesWhole(t *testing.T) {
 	t.Parallel()
 	limit := testkit.Value(yearly.Limit())
-	limit.Anchor = billinganchor.Start{Month: time.May, Day: 20, Time: 15 * time.Second}.Anchor()
+	limit.Anchor = limiter.CycleStart{Month: time.May, Day: 20, Time: 15 * time.Second}.Anchor()
 	var sent, got Reply
 	sent.Decision.Limits = []policy.LimitResult{resultOf(&limit)}
 	testkit.Must(t, got.Decode(sent.Append(nil)))

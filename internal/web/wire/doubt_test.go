@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -12,7 +11,7 @@ import (
 func TestDoubtReachesTheClient(t *testing.T) {
 	t.Parallel()
 	refusal := errors.New("no owner")
-	for sent, inDoubt := range map[error]bool{refusal: false, durable.MaybeApplied(refusal): true} {
+	for sent, inDoubt := range map[error]bool{refusal: false, limiter.MaybeApplied(refusal): true} {
 		var got Reply
 		if err := got.Decode((&Reply{Err: sent}).Append(nil)); err != nil {
 			t.Fatal(err)

@@ -1,8 +1,8 @@
 package wire
 
 import (
-	"github.com/murmurate/murmurate/internal/web/charged"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // A note is an entry of a snapshot that a client adds unasked, and only if it has something to say.
@@ -33,22 +33,22 @@ func (s *Snapshot) noteText(p part, name string) string {
 
 // noteRequest adds the notes about the whole request.
 func (s *Snapshot) noteRequest() {
-	if routed, ok := s.source.(requestinfo.Routed); ok {
+	if routed, ok := s.source.(httpsyntax.Routed); ok {
 		if paths := routed.Paths(); paths.App != "" || len(paths.Others) > 0 {
 			s.addNote(partPaths, "", append([]string{paths.App}, paths.Others...)...)
 		}
 	}
-	if record := charged.RecordOf(s.source); record != nil {
-		s.addNote(partCharged, "", charged.Encode(record.Enclosing))
+	if record := policy.ChargeRecordOf(s.source); record != nil {
+		s.addNote(partCharged, "", policy.EncodeCharged(record.Enclosing))
 	}
-	if keyed, ok := s.source.(requestinfo.DefaultKeyed); ok && keyed.AmbiguousKeyHeader() != "" {
+	if keyed, ok := s.source.(httpsyntax.DefaultKeyed); ok && keyed.AmbiguousKeyHeader() != "" {
 		s.addNote(partAmbiguousKeyHeader, "", keyed.AmbiguousKeyHeader())
 	}
 }
 
 // noteValue adds the notes about a value that has just been read.
 func (s *Snapshot) noteValue(l Lookup) {
-	if body, ok := s.source.(requestinfo.BodyDoubts); ok && l.part == partBody {
+	if body, ok := s.source.(httpsyntax.BodyDoubts); ok && l.part == partBody {
 		switch doubt := body.BodyDoubt(l.name); {
 		case doubt.Unreadable:
 			s.addNote(partBodyUnreadable, l.name, doubt.Cause)
@@ -56,42 +56,42 @@ func (s *Snapshot) noteValue(l Lookup) {
 			s.addNote(partBodyDoubt, l.name, doubt.Cause)
 		}
 	}
-	if lists, ok := s.source.(requestinfo.ClaimLists); ok && l.part == partClaim {
+	if lists, ok := s.source.(httpsyntax.ClaimLists); ok && l.part == partClaim {
 		if list := lists.ClaimList(l.name); len(list) > 0 {
 			s.addNote(partClaimList, l.name, list...)
 		}
 	}
 }
 
-// Paths implements [requestinfo.Routed].
-func (s *Snapshot) Paths() requestinfo.Paths {
+// Paths implements [httpsyntax.Routed].
+func (s *Snapshot) Paths() httpsyntax.Paths {
 	all := s.note(partPaths, "")
 	if len(all) == 0 {
-		return requestinfo.Paths{}
+		return httpsyntax.Paths{}
 	}
 	others := all[1:]
-	return requestinfo.Paths{App: all[0], Others: others[:min(len(others), requestinfo.MaxOtherPaths)]}
+	return httpsyntax.Paths{App: all[0], Others: others[:min(len(others), httpsyntax.MaxOtherPaths)]}
 }
 
-// BodyDoubt implements [requestinfo.BodyDoubts].
-func (s *Snapshot) BodyDoubt(field string) requestinfo.Doubt {
+// BodyDoubt implements [httpsyntax.BodyDoubts].
+func (s *Snapshot) BodyDoubt(field string) httpsyntax.BodyDoubt {
 	if cause := s.noteText(partBodyUnreadable, field); cause != "" {
-		return requestinfo.Doubt{Cause: cause, Unreadable: true}
+		return httpsyntax.BodyDoubt{Cause: cause, Unreadable: true}
 	}
-	return requestinfo.Doubt{Cause: s.noteText(partBodyDoubt, field)}
+	return httpsyntax.BodyDoubt{Cause: s.noteText(partBodyDoubt, field)}
 }
 
-// ClaimList implements [requestinfo.ClaimLists].
+// ClaimList implements [httpsyntax.ClaimLists].
 func (s *Snapshot) ClaimList(name string) []string { return s.note(partClaimList, name) }
 
-// AmbiguousKeyHeader implements [requestinfo.DefaultKeyed].
+// AmbiguousKeyHeader implements [httpsyntax.DefaultKeyed].
 func (s *Snapshot) AmbiguousKeyHeader() string { return s.noteText(partAmbiguousKeyHeader, "") }
 
-// Charged implements [charged.Keeper].
-func (s *Snapshot) Charged() *charged.Record {
+// Charged implements [policy.ChargeKeeper].
+func (s *Snapshot) Charged() *policy.ChargeRecord {
 	if s.charged == nil && s.note(partCharged, "") != nil {
-		enclosing, _ := charged.Decode(s.noteText(partCharged, "")) // without them, the check is charged in full
-		s.charged = &charged.Record{Enclosing: enclosing}
+		enclosing, _ := policy.DecodeCharged(s.noteText(partCharged, "")) // without them, the check is charged in full
+		s.charged = &policy.ChargeRecord{Enclosing: enclosing}
 	}
 	return s.charged
 }

@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/web/policyset"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -88,7 +87,7 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	o.Set, err = policy.NewSet(policies...)
 	if err != nil {
 		isUnknown := func(p policy.Policy) bool { return p.Validate() != nil }
-		o.LacksStrict = slices.ContainsFunc(policies, func(p policy.Policy) bool { return policyset.IsStrict(&p) && isUnknown(p) })
+		o.LacksStrict = slices.ContainsFunc(policies, func(p policy.Policy) bool { return policy.IsStrict(&p) && isUnknown(p) })
 		o.Set, err = policy.NewSet(slices.DeleteFunc(policies, isUnknown)...)
 	}
 	if err != nil {

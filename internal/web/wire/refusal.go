@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -30,7 +29,7 @@ func MayAskElsewhere(encodedCall, encodedReply []byte) bool {
 	d := &reply.Decision
 	lacksOwner := d.Cause == limiter.CauseOwnerUnreachable || d.Cause == limiter.CauseNotStored
 	isRefusal := !d.Allowed && d.Source == limiter.SourceFailClosed && lacksOwner
-	isUncharged := !reply.MaybeCharged && strings.HasSuffix(reply.Err.Error(), durable.NotApplied)
+	isUncharged := !reply.MaybeCharged && strings.HasSuffix(reply.Err.Error(), limiter.NotApplied)
 	return isRefusal && (isUncharged || call.Idempotent())
 }
 

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/latereply"
-	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,7 +17,7 @@ type Reply struct {
 	// policy.ErrOverloaded keep their identity, other errors only their text.
 	Err error
 	// MaybeCharged is set if the call may have been charged despite Err. A decoded reply also has it
-	// if the node's error was a latereply.ErrMaybeCharged or a policy.ErrMaybeApplied.
+	// if the node's error was a limiter.ErrMaybeCharged or a policy.ErrMaybeApplied.
 	MaybeCharged bool
 	// Grant holds the decision, and the lease if there is one.
 	policy.Grant
@@ -29,21 +27,21 @@ type Reply struct {
 
 // SetCharged sets r.Charged from the attributes of a call that has been executed.
 func (r *Reply) SetCharged(attributes policy.Attributes) {
-	if record := charged.RecordOf(attributes); record != nil {
-		r.Charged = charged.Encode(record.All())
+	if record := policy.ChargeRecordOf(attributes); record != nil {
+		r.Charged = policy.EncodeCharged(record.All())
 	}
 }
 
 // CopyCharged stores r.Charged in the record that the client's attributes keep.
 func (r *Reply) CopyCharged(attributes policy.Attributes) {
-	record := charged.RecordOf(attributes)
+	record := policy.ChargeRecordOf(attributes)
 	if record == nil || r.Charged == "" {
 		return
 	}
 	// The reply has the enclosing charges first, because the node may have refunded some.
-	all, _ := charged.Decode(r.Charged)
+	all, _ := policy.DecodeCharged(r.Charged)
 	if n := len(record.Enclosing); len(all) >= n {
-		*record = charged.Record{Enclosing: all[:n:n], Own: all[n:]}
+		*record = policy.ChargeRecord{Enclosing: all[:n:n], Own: all[n:]}
 	}
 }
 
@@ -65,7 +63,7 @@ func (r *Reply) code(c *coder) {
 	for i := range list(c, &r.Missing, maxItems) {
 		r.Missing[i].code(c)
 	}
-	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, latereply.ErrMaybeCharged) || errors.Is(r.Err, policy.ErrMaybeApplied)
+	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, limiter.ErrMaybeCharged) || errors.Is(r.Err, policy.ErrMaybeApplied)
 	c.failure(&r.Err, &r.MaybeCharged)
 	c.texts(&r.Token)
 	number(c, &r.TTL)

@@ -5,9 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/web/charged"
-	"github.com/murmurate/murmurate/internal/web/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/requestinfo"
+	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -62,7 +60,7 @@ type Snapshot struct {
 	addr               netip.Addr
 	entries            []entry
 	missing            []Lookup
-	charged            *charged.Record // nil until it is decoded
+	charged            *policy.ChargeRecord // nil until it is decoded
 }
 
 // Record returns a snapshot that reads from source.
@@ -195,8 +193,8 @@ func (s *Snapshot) Claim(name string) (value string, verified bool, err error) {
 		return "", false, nil
 	case v[0] == claimNoKeys:
 		return "", false, policy.ErrCannotVerify
-	case v[0] == claimInvalid && v[1] == requestinfo.ErrSeveralTokens.Error():
-		return "", false, requestinfo.ErrSeveralTokens
+	case v[0] == claimInvalid && v[1] == httpsyntax.ErrSeveralTokens.Error():
+		return "", false, httpsyntax.ErrSeveralTokens
 	case v[0] == claimInvalid:
 		return "", false, errors.New(v[1])
 	default:

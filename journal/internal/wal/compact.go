@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/atomicfile"
-	"github.com/murmurate/murmurate/internal/base/dirsync"
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
@@ -221,7 +219,7 @@ func (l *Log) switchSegment(next file, f *os.File) (sealed []file, previous *os.
 // writeBase writes the records that fill adds as a base. Its name appears only once it is complete.
 func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) error) (base file, err error) {
 	base = file{number: number, ext: extBase}
-	f, err := atomicfile.CreateIn(dir, base.name(), base.draftName())
+	f, err := safefile.CreateIn(dir, base.name(), base.draftName())
 	if err != nil {
 		return base, err
 	}
@@ -246,7 +244,7 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 			}
 		}
 		if base.size-synced >= syncBytes {
-			if err := filesync.Data(f.File); err != nil {
+			if err := safefile.SyncData(f.File); err != nil {
 				return err
 			}
 			synced = base.size
@@ -267,5 +265,5 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 	if err := f.Commit(); err != nil {
 		return base, err
 	}
-	return base, dirsync.Sync(dir.Open, ".")
+	return base, safefile.SyncDir(dir.Open, ".")
 }

@@ -13,8 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/base/dirsync"
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
@@ -129,7 +128,7 @@ func (l *Log) openActiveLocked() (err error) {
 	}
 	// The previous process may have been killed between a write and its sync. This one reads that
 	// write and relies on it, so a power loss must not undo it.
-	return errors.Join(filesync.File(l.active), dirsync.Sync(l.dir.Open, "."))
+	return errors.Join(safefile.Sync(l.active), safefile.SyncDir(l.dir.Open, "."))
 }
 
 func (l *Log) lastLocked() *file { return &l.files[len(l.files)-1] }

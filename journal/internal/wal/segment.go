@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"os"
 
-	"github.com/murmurate/murmurate/internal/base/atomicfile"
-	"github.com/murmurate/murmurate/internal/base/dirsync"
-	"github.com/murmurate/murmurate/internal/base/filesync"
+	"github.com/murmurate/murmurate/internal/base/safefile"
 )
 
 // A segment is preallocated with zeros. Overwriting them changes no file system metadata, which
@@ -45,7 +43,7 @@ func writeZeros(f *os.File, from, to int64) (end int64, err error) {
 // createSegment makes a segment of minExtension zeros. Its name appears only once they are on disk.
 func createSegment(dir *os.Root, number uint64) error {
 	segment := file{number: number, ext: extSegment}
-	f, err := atomicfile.CreateIn(dir, segment.name(), segment.draftName())
+	f, err := safefile.CreateIn(dir, segment.name(), segment.draftName())
 	if err != nil {
 		return err
 	}
@@ -57,7 +55,7 @@ func createSegment(dir *os.Root, number uint64) error {
 	if err := f.Commit(); err != nil {
 		return err
 	}
-	return dirsync.Sync(dir.Open, ".")
+	return safefile.SyncDir(dir.Open, ".")
 }
 
 // endsWithZeros reports whether a segment ends with tailBytes zeros. f.size must still be the
@@ -93,7 +91,7 @@ func (l *Log) commitLocked(e *encoder) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := filesync.Data(l.active); err != nil {
+		if err := safefile.SyncData(l.active); err != nil {
 			return err
 		}
 	}
@@ -111,7 +109,7 @@ func (l *Log) commitLocked(e *encoder) (err error) {
 		}
 	}
 
-	if err := filesync.Data(l.active); err != nil {
+	if err := safefile.SyncData(l.active); err != nil {
 		return err
 	}
 	l.lastLocked().size = end
@@ -133,7 +131,7 @@ func (l *Log) rollBackLocked() error {
 	if err != nil && end < l.allocated {
 		return err
 	}
-	if err := filesync.File(l.active); err != nil {
+	if err := safefile.Sync(l.active); err != nil {
 		return err
 	}
 	l.torn = false

@@ -1,4 +1,4 @@
-// Reads rates exactly as a node does. The cases in internal/web/routelimit/testdata/rates.json keep the two alike.
+// Reads rates exactly as a node does. The cases in policy/routelimit/testdata/rates.json keep the two alike.
 import { inspect } from 'node:util';
 
 export interface Rate {

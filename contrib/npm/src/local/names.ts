@@ -1,4 +1,4 @@
-// The names that a node gives a limit and its rates. See internal/web/routelimit.
+// The names that a node gives a limit and its rates. See policy/routelimit.
 import { createHash } from 'node:crypto';
 
 const VALID_NAME = /^[A-Za-z][\w.-]{0,63}$/;

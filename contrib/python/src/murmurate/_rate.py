@@ -1,6 +1,6 @@
 """Reads a rate such as "5/min" exactly as a node does.
 
-The cases in internal/web/routelimit/testdata/rates.json keep the two alike.
+The cases in policy/routelimit/testdata/rates.json keep the two alike.
 """
 
 import re

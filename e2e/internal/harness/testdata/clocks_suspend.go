@@ -1,4 +1,4 @@
-// The harness builds this file in place of internal/base/suspend/total_linux.go; see clocksbuild_linux.go.
+// The harness builds this file in place of internal/base/uptime/suspended_linux.go; see clocksbuild_linux.go.
 
 package suspend
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -72,7 +71,7 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 
 	// The check is made now, in the period whose share it takes. Its ticket belongs to the
 	// attempt at the owner, which is voided.
-	stamp := durable.Stamp{CheckedAt: now.Wall}
+	stamp := limiter.Stamp{CheckedAt: now.Wall}
 	if call.Stamp != nil {
 		stamp.Scope = call.Stamp.Scope
 		stamp.Listing = call.Stamp.Listing

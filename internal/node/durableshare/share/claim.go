@@ -1,7 +1,6 @@
 package share
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -31,9 +30,9 @@ func (m *Machine) Keep(now limiter.Instant, c *Claim, attempt *limiter.Call) {
 	if c.e.write == 0 {
 		m.save(c.e)
 	}
-	if request := intentOf(attempt); request != "" && attempt.Stamp.Ticket != (durable.Ticket{}) {
+	if request := intentOf(attempt); request != "" && attempt.Stamp.Ticket != (limiter.Ticket{}) {
 		c.request = request
-		c.void = m.newVoid(now, attempt, durable.Intent{}) // the request's other calls stay
+		c.void = m.newVoid(now, attempt, limiter.Intent{}) // the request's other calls stay
 		m.keptFor[request] = append(m.keptFor[request], c)
 	}
 }

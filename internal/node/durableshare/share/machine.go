@@ -5,14 +5,13 @@ import (
 	"errors"
 
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
 	// maxRecords bounds the checks, settlements and stored counts together, and the voids beyond maxVoids.
-	// Policies that have few records may exceed it; see [fairmemory.Tally.Admits].
+	// Policies that have few records may exceed it; see [limiter.GroupTally.Admits].
 	maxRecords = 1 << 18
 	// maxLimits bounds the limits of which entries share a copy.
 	maxLimits = 1 << 10
@@ -53,7 +52,7 @@ type Machine struct {
 	// pending counts the entries that are not delivered, and voids those of them that are voids.
 	pending, voids int
 	// held counts the pending checks and settlements and the stored counts, by limiter.Charge.Group.
-	held fairmemory.Tally[uint32]
+	held limiter.GroupTally[uint32]
 
 	byID      map[idKey]*entry
 	byReceipt map[receiptKey]*entry

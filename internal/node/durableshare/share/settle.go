@@ -3,7 +3,6 @@ package share
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -31,7 +30,7 @@ func (m *Machine) Settle(now limiter.Instant, call *limiter.Call) (repeated bool
 	}
 	e := m.newEntry(limiter.Settle, call, now.Wall)
 	if e.call.Stamp != nil && intentOf(call) == "" { // the owner stores an intent with its ticket
-		e.call.Stamp.Ticket = durable.Ticket{} // the receipt identifies it
+		e.call.Stamp.Ticket = limiter.Ticket{} // the receipt identifies it
 	}
 	for i, c := range call.Charges {
 		if c.Limit.Durable {

@@ -8,8 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/durable"
-	"github.com/murmurate/murmurate/internal/limits/nodetable"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
@@ -34,7 +32,7 @@ type trial struct {
 
 func newTrial(t *testing.T) *trial {
 	s := &trial{t: t, now: limiter.At(time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC).UnixNano()), records: make(map[string][]byte)}
-	s.owner = ledger.New(ledger.Options{Table: nodetable.New(limiter.TableOptions{}), Partitions: 2, Alone: true, MaxCalls: 1 << 20})
+	s.owner = ledger.New(ledger.Options{Table: limiter.NewNodeTable(limiter.TableOptions{}), Partitions: 2, Alone: true, MaxCalls: 1 << 20})
 	s.restart()
 	return s
 }
@@ -294,7 +292,7 @@ func TestManyChecksAreMerged(t *testing.T) {
 // void has the owner charge a check, and voids it.
 func (s *trial) void() *limiter.Call {
 	call := take(9)
-	call.Stamp = &durable.Stamp{Ticket: durable.Ticket{Slot: 3, Number: 1}, CheckedAt: s.now.Wall, Scope: durable.Scope{Policy: 4}, Label: "plan"}
+	call.Stamp = &limiter.Stamp{Ticket: limiter.Ticket{Slot: 3, Number: 1}, CheckedAt: s.now.Wall, Scope: limiter.CounterScope{Policy: 4}, Label: "plan"}
 	s.atOwner(call)
 	call.Op = limiter.Refund
 	s.must(s.Void(s.now, call))
@@ -396,7 +394,7 @@ func TestFloodFillsTheShareOnlyForItsPolicy(t *testing.T) {
 		call := take(1)
 		call.Subject.Hi = key
 		call.Charges[0].Group = group
-		call.Stamp = &durable.Stamp{Scope: durable.Scope{Policy: uint64(group)}}
+		call.Stamp = &limiter.Stamp{Scope: limiter.CounterScope{Policy: uint64(group)}}
 		claim, err := s.Check(s.now, Check{Call: call, Nodes: 3}, make([]limiter.Result, 1))
 		if err == nil {
 			s.admit(claim)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -13,9 +12,9 @@ import (
 
 // poolChain replaces the verdicts and usages that evaluate has found for each limit of a chain alone.
 // rooms has what each limit is thought to have left on all nodes.
-func (m *Machine) poolChain(now limiter.Instant, call *limiter.Call, chain durable.Chain, rooms []int64, results []limiter.Result, usages []usage) {
-	room := func(i int) int64 { return durable.Room(rooms[i], 0, call.Charges[i].Limit.Soft) }
-	share := func(i int) int64 { return durable.Room(results[i].Remaining, 0, call.Charges[i].Limit.Soft) }
+func (m *Machine) poolChain(now limiter.Instant, call *limiter.Call, chain limiter.SpillChain, rooms []int64, results []limiter.Result, usages []usage) {
+	room := func(i int) int64 { return limiter.SpillRoom(rooms[i], 0, call.Charges[i].Limit.Soft) }
+	share := func(i int) int64 { return limiter.SpillRoom(results[i].Remaining, 0, call.Charges[i].Limit.Soft) }
 	var rest, shares int64
 	isFirst := true // a first call may exceed the share
 	cooling := false
@@ -48,7 +47,7 @@ func (m *Machine) poolChain(now limiter.Instant, call *limiter.Call, chain durab
 
 // exceedsCapacity reports whether limit i and the others of its chain would deny call even if they were unused.
 func exceedsCapacity(call *limiter.Call, i int) bool {
-	pooled := durable.Chain{i}
+	pooled := limiter.SpillChain{i}
 	for _, chain := range call.SpillChains() {
 		if slices.Contains(chain, i) {
 			pooled = chain
@@ -58,7 +57,7 @@ func exceedsCapacity(call *limiter.Call, i int) bool {
 	var capacity int64
 	for _, k := range pooled {
 		limit := call.Charges[k].Limit
-		capacity += durable.Room(limit.Count, 0, limit.Soft)
+		capacity += limiter.SpillRoom(limit.Count, 0, limit.Soft)
 	}
 	return max(call.Charges[pooled[0]].Cost, 1) > capacity
 }
@@ -77,7 +76,7 @@ func (m *Machine) divideSettlement(now limiter.Instant, e, check *entry) {
 	room := func(i int) int64 {
 		c := &call.Charges[i]
 		id := c.ID(call.Subject)
-		return durable.Room(c.Limit.Count, m.known.find(now, id).units+m.pendingUnits(now, id), c.Limit.Soft)
+		return limiter.SpillRoom(c.Limit.Count, m.known.find(now, id).units+m.pendingUnits(now, id), c.Limit.Soft)
 	}
 	charged := func(i int) int64 {
 		if check == nil {

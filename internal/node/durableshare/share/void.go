@@ -1,7 +1,6 @@
 package share
 
 import (
-	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -30,7 +29,7 @@ func (m *Machine) Void(now limiter.Instant, call *limiter.Call) error {
 }
 
 // newVoid adds the void of a check to the next write. It is not sent before it is enqueued.
-func (m *Machine) newVoid(now limiter.Instant, check *limiter.Call, in durable.Intent) *entry {
+func (m *Machine) newVoid(now limiter.Instant, check *limiter.Call, in limiter.Intent) *entry {
 	e := m.newEntry(limiter.Refund, check, now.Wall)
 	e.call.Lease = check.Lease
 	e.call.Stamp.Intent = in

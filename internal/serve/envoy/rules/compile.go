@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/resources/fairmemory"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -82,7 +81,7 @@ func (c *compiler) add(config *Config) {
 		return
 	case c.domain == nil:
 		c.domain = &Domain{name: config.Domain, label: printable(config.Domain, MaxLabel), source: config.Source}
-		c.domain.root.group = fairmemory.Group(config.Domain)
+		c.domain.root.group = limiter.Group(config.Domain)
 		c.domains[config.Domain] = c.domain
 	case !c.MergeDomains:
 		c.errorf(config.Line, "duplicate domain '%s' in config file: %s has it too; rename one, or set grpc.merge_domains",
@@ -161,7 +160,7 @@ func (c *compiler) valueOf(d *Descriptor) string {
 // childGroup returns the group of a descriptor. Its label would not do, because that can hide the
 // values that tell two rules apart.
 func childGroup(parent uint32, composite string) uint32 {
-	return fairmemory.Group(strconv.FormatUint(uint64(parent), 10) + "." + composite)
+	return limiter.Group(strconv.FormatUint(uint64(parent), 10) + "." + composite)
 }
 
 func (c *compiler) rule(d *Descriptor, label string) *Rule {

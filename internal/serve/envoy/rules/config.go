@@ -1,8 +1,8 @@
 package rules
 
 import (
-	"github.com/murmurate/murmurate/internal/conceal"
 	"github.com/murmurate/murmurate/internal/resources"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // Config is one file or xDS resource as written. [New] checks it.
@@ -71,5 +71,5 @@ func (o Options) show(text string) string {
 // hasCredentials reports whether the values of a descriptor key are usually credentials.
 func hasCredentials(key string) bool {
 	// Envoy's generic_key action sends a constant from Envoy's own configuration, which names a route.
-	return key != "generic_key" && conceal.IsCredential(key)
+	return key != "generic_key" && policy.IsCredential(key)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // Command is a command on one key.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func lookup(name string) Command {

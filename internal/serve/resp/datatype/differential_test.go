@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/redistest"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 var seeds = flag.Int("seeds", 10, "how many random sequences a full run compares with Redis")

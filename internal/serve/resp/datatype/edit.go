@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 type edit = keyspace.Edit

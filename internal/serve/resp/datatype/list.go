@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // push returns LPUSH or RPUSH.

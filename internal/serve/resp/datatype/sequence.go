@@ -3,8 +3,8 @@ package datatype
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // sequence is the elements of a collection, as they were when a command began.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func sadd(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {

@@ -3,8 +3,8 @@ package datatype
 import (
 	"cmp"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 func zscore(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {

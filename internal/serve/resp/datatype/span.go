@@ -5,8 +5,8 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // span is the indexes i with from <= i < to.

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // Text returns the bytes of an Integer or a String, and "" for a missing key.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // addOptions are the options of ZADD.

@@ -18,7 +18,7 @@ type Options struct {
 	Engine *decide.Engine
 	// OneOwner lists the databases in which all keys have the same owner.
 	OneOwner []int
-	// MaxLife returns counter.Op.MaxLife for a counter that is moved. Required.
+	// MaxLife returns keyspace.CounterOp.MaxLife for a counter that is moved. Required.
 	MaxLife func() int64
 }
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -61,35 +61,35 @@ func TestUpgradeMovesCounters(t *testing.T) {
 			value, stray, want, ttl int64
 		}{
 			{0, "{a}expires", 7, 0, 7, 60_000},
-			{0, "{a}negative", -7, 0, -7, counter.NoExpiry},
+			{0, "{a}negative", -7, 0, -7, keyspace.NoExpiry},
 			{0, "{a}lower stray", 7, 2, 7, 60_000},
-			{0, "{a}higher stray", 7, 9, 9, counter.NoExpiry},
+			{0, "{a}higher stray", 7, 9, 9, keyspace.NoExpiry},
 			{1, "one owner", 7, 0, 7, 60_000},
 		}
 		for _, c := range cases {
 			if c.stray != 0 {
-				testkit.Value(m.count(ctx, m.Subject(ctx, c.database, c.key), counter.Op{Kind: counter.Set, Value: c.stray}))
+				testkit.Value(m.count(ctx, m.Subject(ctx, c.database, c.key), keyspace.CounterOp{Kind: keyspace.OpSet, Value: c.stray}))
 			}
 		}
 		for _, c := range cases {
 			subject := m.engine.Key(m.namespaces[c.database], c.key) // where release 0.2 has it
-			set := counter.Op{Kind: counter.Set, Value: c.value}
+			set := keyspace.CounterOp{Kind: keyspace.OpSet, Value: c.value}
 			if c.ttl > 0 {
-				set.Expiry = counter.Expiry{When: counter.After, Millis: c.ttl + 1000}
+				set.Expiry = keyspace.Expiry{When: keyspace.ExpireAfter, Millis: c.ttl + 1000}
 			}
 			testkit.Value(m.count(ctx, subject, set))
 		}
 		startMoving(m)
 		time.Sleep(time.Second)
 		for _, c := range cases {
-			do := func(kind counter.Kind) counter.Result {
-				return testkit.Value(m.count(ctx, m.Subject(ctx, c.database, c.key), counter.Op{Kind: kind}))
+			do := func(kind keyspace.OpKind) keyspace.CounterResult {
+				return testkit.Value(m.count(ctx, m.Subject(ctx, c.database, c.key), keyspace.CounterOp{Kind: kind}))
 			}
-			if got := do(counter.Get); got.Value != c.want || got.TTL != c.ttl {
+			if got := do(keyspace.OpGet); got.Value != c.want || got.TTL != c.ttl {
 				t.Errorf("%s is %+v, want %d with TTL %d", c.key, got, c.want, c.ttl)
 			}
-			do(counter.Delete)
-			if do(counter.Get).Existed {
+			do(keyspace.OpDelete)
+			if do(keyspace.OpGet).Existed {
 				t.Errorf("%s came back after it was deleted", c.key)
 			}
 		}
@@ -103,7 +103,7 @@ func TestParallelMovesAreExact(t *testing.T) {
 		first := newMap(c.Node("n1").Node)
 		steps := map[string]int64{"{a}up": 1, "{b}up": 3, "{c}down": -1, "{d}down": -3}
 		for key := range steps {
-			testkit.Value(first.count(ctx, first.engine.Key(decide.NamespaceOf("redis/0"), key), counter.Op{Kind: counter.Set, Value: 1000}))
+			testkit.Value(first.count(ctx, first.engine.Key(decide.NamespaceOf("redis/0"), key), keyspace.CounterOp{Kind: keyspace.OpSet, Value: 1000}))
 		}
 		startMoving(first)
 		var maps []*Map
@@ -121,11 +121,11 @@ func TestParallelMovesAreExact(t *testing.T) {
 				m := maps[i%3]
 				callers.Go(func() {
 					time.Sleep(time.Duration(i) * time.Millisecond / 2)
-					testkit.Value(m.count(ctx, m.Subject(ctx, 0, key), counter.Op{Kind: counter.Add, Value: step}))
+					testkit.Value(m.count(ctx, m.Subject(ctx, 0, key), keyspace.CounterOp{Kind: keyspace.OpAdd, Value: step}))
 				})
 			}
 			callers.Wait()
-			if got := testkit.Value(maps[0].count(ctx, maps[0].Subject(ctx, 0, key), counter.Op{})); got.Value != 1000+30*step {
+			if got := testkit.Value(maps[0].count(ctx, maps[0].Subject(ctx, 0, key), keyspace.CounterOp{})); got.Value != 1000+30*step {
 				t.Errorf("%s is %d, want %d", key, got.Value, 1000+30*step)
 			}
 		}

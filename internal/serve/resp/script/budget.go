@@ -6,7 +6,7 @@ import (
 
 	lua "github.com/yuin/gopher-lua"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // The limits of a run. A step is one instruction of the interpreter, or other work that takes

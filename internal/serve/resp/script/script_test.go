@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
 // cannedHost answers each command with a fixed reply.

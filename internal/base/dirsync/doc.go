@@ -1,2 +1,0 @@
-// Package dirsync makes the names in a directory durable, where the file system can.
-package dirsync

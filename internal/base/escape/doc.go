@@ -1,2 +1,0 @@
-// Package escape makes text that a client chose safe to print on a terminal.
-package escape
