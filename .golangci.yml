@@ -56,7 +56,7 @@ linters:
         - name: superfluous-else
   exclusions:
     rules:
-      - path-except: ^(limiter|ring|policy|internal/cluster/hotkey)/
+      - path-except: ^(limiter|ring|policy|cluster/hotkey)/
         linters: [forbidigo]
       - path: _test\.go$|^e2e/internal/harness/
         linters: [forbidigo, gosec, noctx, unparam, errcheck, bodyclose]

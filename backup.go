@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 )
 
 // The reasons for which [Node.Restore] refuses a file. Nothing has changed after either.

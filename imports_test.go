@@ -32,7 +32,7 @@ internal/base
 internal/invariants internal/timing internal/limits limiter limiter/keyspace limiter limiter/keyspace internal/httpsyntax policy/denial internal/httpsyntax
 limiter ring internal/overload limiter limiter limiter limiter policy/tokenusage policy
 policy
-internal/access internal/backupfile policy internal/configdiff internal/configfile internal/cost internal/doctor internal/resources internal/waiter internal/web internal/monitor/activity internal/monitor/auditlog internal/monitor/topkeys internal/serve/budget internal/serve/eviction
+internal/access internal/store/backupfile policy config/diff config/syntax internal/cost internal/doctor internal/resources internal/waiter internal/web internal/activity internal/auditlog internal/activity/topkeys internal/serve/budget internal/serve/eviction
 internal/cluster transport journal
 cluster
 internal/node client httpapi
@@ -48,11 +48,11 @@ const separate = `
 internal/cluster           < transport journal policy
 cluster                    < transport journal policy
 transport                  < internal/cluster journal policy
-journal                    < transport policy internal/cluster/clustertypes internal/cluster/driver internal/cluster/fallback internal/cluster/hotkey internal/cluster/membership internal/cluster/overrides internal/cluster/ownership internal/cluster/reconcile internal/cluster/route
-internal/cluster/ledger    < internal/cluster/driver internal/cluster/membership
-internal/cluster/ownership < limiter ring internal/base internal/cluster limiter internal/limits internal/overload internal/resources internal/timing/tick
-internal/cluster/route     < internal/cluster/driver internal/cluster/ownership
-internal/cluster/fallback  < internal/cluster/driver internal/cluster/ownership
+journal                    < transport policy cluster cluster/replication cluster/share cluster/hotkey cluster/membership cluster/overrides cluster/ownership cluster/share cluster/route
+cluster/ledger    < cluster/replication cluster/membership
+cluster/ownership < limiter ring internal/base internal/cluster limiter internal/limits internal/overload internal/resources internal/timing/tick
+cluster/route     < cluster/replication cluster/ownership
+cluster/share  < cluster/replication cluster/ownership
 httpapi                    < internal/node cluster internal/cluster transport journal
 client                     < internal/node cluster internal/cluster transport journal httpapi
 `
@@ -61,12 +61,12 @@ client                     < internal/node cluster internal/cluster transport jo
 const thirdPartyRules = `
 ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
-internal/cluster/membership < github.com/hashicorp/memberlist
+cluster/membership < github.com/hashicorp/memberlist
 journal       < golang.org/x/sys
 internal/base/plaintext < golang.org/x/text
 internal/base/socket < golang.org/x/sys
 internal/base/uptime < golang.org/x/sys
-journal/internal/bolttest < go.etcd.io/bbolt
+internal/store/boltfile/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
 internal/web/jwtauth < github.com/golang-jwt/jwt/v5
@@ -80,7 +80,7 @@ internal/testkit/memnet < github.com/hashicorp/memberlist
 internal/web/limitheader < github.com/dunglas/httpsfv
 internal/monitor/metrics < github.com/prometheus/client_golang github.com/prometheus/client_model
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
-internal/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
+config/syntax < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term go.yaml.in/yaml/v3
 internal/cli/load < github.com/HdrHistogram/hdrhistogram-go
 internal/serve/envoy/rules < go.yaml.in/yaml/v3
@@ -89,8 +89,8 @@ internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf git
 
 // pure packages take the time as an argument and start no goroutine.
 var pure = []string{
-	"limiter", "ring", "policy", "limiter/keyspace", "internal/cluster/clustertime", "internal/cluster/hotkey", "internal/cluster/ownership",
-	"internal/cluster/overrides/replica", "internal/testkit/ownershipsim", "internal/node/durableshare/share",
+	"limiter", "ring", "policy", "limiter/keyspace", "cluster/clock", "cluster/hotkey", "cluster/ownership",
+	"cluster/overrides/internal/replica", "internal/testkit/ownershipsim", "internal/node/durableshare/offline",
 }
 
 func TestImportsFollowTheArchitecture(t *testing.T) {

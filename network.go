@@ -1,27 +1,5 @@
 package murmurate
 
-import (
-	"context"
-	"net"
-
-	"github.com/murmurate/murmurate/cluster"
-)
-
-// Network replaces the machine's network for a node. Applications do not need one: it is for
-// tests, such as those of package testcluster, that run a cluster in memory and inject faults.
-// Its methods must be safe for concurrent use.
-type Network interface {
-	// ListenGossip listens for membership traffic at addr, which is Options.Gossip. The node
-	// may shut the transport down more than once.
-	ListenGossip(addr string) (cluster.GossipTransport, error)
-	// ListenPeer listens for other nodes at addr, which is Options.Peer. The node advertises
-	// the listener's address. ctx bounds only the call, not the listener.
-	ListenPeer(ctx context.Context, addr string) (net.Listener, error)
-	// DialPeer connects to the peer port of another node, like net.Dialer.DialContext.
-	// network is "tcp".
-	DialPeer(ctx context.Context, network, addr string) (net.Conn, error)
-}
-
 // SetCertificates replaces the certificates that Options.TLS named: the node's own, its key, and
 // the authorities of its peers, all in PEM. New peer connections use them, and open ones stay open.
 //

@@ -20,7 +20,7 @@ func (n *Node) impl() *node.Node { return (*node.Node)(n) }
 // The error names every invalid option, an address that could not be listened on, or another
 // node with the same name ([cluster.ErrDuplicate]).
 func Start(ctx context.Context, o Options) (*Node, error) {
-	started, err := node.Start(ctx, o.internal())
+	started, err := node.Start(ctx, node.Options(o.withDefaults()))
 	if err != nil {
 		return nil, err
 	}

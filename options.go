@@ -5,13 +5,10 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/membership"
 	"github.com/murmurate/murmurate/internal/node"
 
-	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -78,7 +75,7 @@ type Options struct {
 	// Secret; see [Node.SetCertificates].
 	TLS TLSFiles
 	// Network replaces the machine's network, for tests. Nil: TCP and UDP.
-	Network Network
+	Network cluster.Network
 	// WallClock replaces time.Now, for tests. Windows start at its time, and then follow it
 	// by running at most 1/1000 fast or slow. A node that joins a cluster takes the cluster's
 	// time instead.
@@ -141,72 +138,30 @@ type Options struct {
 	ThresholdKeys bool
 }
 
-// TLSFiles names the PEM files of the peer certificates. Set all three or none.
-type TLSFiles struct{ Cert, Key, CA string }
-
-// internal converts o, and fills in the defaults that this package defines.
-func (o *Options) internal() node.Options {
-	gossip, peer := o.listenAddresses()
-	return node.Options{
-		Name: o.Name, Zone: o.Zone, Version: cmp.Or(o.Version, Version()), Alone: o.Alone,
-		Role: clustertypes.Role(cmp.Or(o.Role, cluster.RoleOwner)), Label: cmp.Or(o.Label, DefaultLabel),
-		Gossip: gossip, Peer: peer,
-		Advertise: o.Advertise, Join: o.Join, Network: o.Network,
-		Secret: o.Secret, SecondarySecret: o.SecondarySecret, IdentityKey: o.IdentityKey,
-		Insecure: o.Insecure, TLS: node.TLSFiles(o.TLS),
-		Deadline: o.Deadline, EvictAfter: o.EvictAfter,
-		NoStandby: o.NoStandby, NoTokenLeases: o.NoTokenLeases, NoDeniedCache: o.NoDeniedCache,
-		DataDir: o.DataDir, MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Policies: o.Policies,
-		StateDir:  o.StateDir,
-		WallClock: o.WallClock, Logger: cmp.Or(o.Logger, defaultLogger), Observer: o.Observer,
-		OnThreshold: o.OnThreshold, ThresholdKeys: o.ThresholdKeys,
-	}
+// withDefaults fills in the defaults that this package defines.
+func (o Options) withDefaults() Options {
+	o.Gossip, o.Peer = o.listenAddresses()
+	o.Role = cmp.Or(o.Role, cluster.RoleOwner)
+	o.Label = cmp.Or(o.Label, DefaultLabel)
+	o.Version = cmp.Or(o.Version, Version())
+	o.Logger = cmp.Or(o.Logger, defaultLogger)
+	return o
 }
 
 // listenAddresses returns Gossip and Peer, or their defaults.
 func (o *Options) listenAddresses() (gossip, peer string) {
 	unset := o.Gossip == "" && o.Peer == "" && o.Network == nil
-	if unset && discovery.ListensOnNetwork(o.Join, o.Secret) {
-		return discovery.NetworkGossip, discovery.NetworkPeer
+	if unset && membership.ListensOnNetwork(o.Join, o.Secret) {
+		return membership.NetworkGossip, membership.NetworkPeer
 	}
 	return cmp.Or(o.Gossip, DefaultGossip), cmp.Or(o.Peer, DefaultPeer)
 }
 
-// Observer receives a node's events; package observe turns them into metrics. Its methods
-// are called during checks, so they must be quick and safe for concurrent use.
-type Observer interface {
-	// Decision reports one policy's outcome for a check: "allowed", "denied", "shadow_denied" or
-	// "error". It is not called for peeks, resets or canceled checks. policyName is "inline" for
-	// every inline limit.
-	Decision(policyName, outcome string, source limiter.Source)
-	// Denied is called for each limit that denied a request, including those in shadow.
-	Denied(policyName, limitName string)
-	// UnknownTier reports a request that names a tier that the policy does not have.
-	UnknownTier(policyName string)
-	// QuotaUsed reports the fraction of a quota, 0 to 1, that a key has used after a check or
-	// settlement. rest is the time until the quota's period ends, or limiter.Never.
-	QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration)
-	// Settlement reports the outcome of one attempt to settle a receipt: "settled", "refused" (a
-	// retry will not help) or "failed". It is not called for canceled attempts.
-	Settlement(outcome string)
-	// Forward reports the outcome of one call to another node; see cluster.Forwarded.
-	Forward(outcome string)
-}
+// TLSFiles names the PEM files of the peer certificates. Set all three or none.
+type TLSFiles = cluster.TLSFiles
 
-// DetailObserver is an Observer that receives further events. A node reads the clock for
-// CheckDuration only if its Observer implements this interface.
-type DetailObserver interface {
-	Observer
-	// CheckDuration reports how long it took to decide the given number of checks: one, or a batch.
-	// Each attempt of Wait is a check; the pauses between them are not included.
-	CheckDuration(took time.Duration, checks int)
-	// NearLimit is called with a Decision whose key has used at least 90% of a limit.
-	// keyHash is a part of the key's fingerprint, and is uniformly distributed.
-	NearLimit(policyName string, keyHash uint64)
-	// CheckCancelled reports a check that its caller canceled before it was decided.
-	CheckCancelled()
-	// SettlementCancelled reports a settlement that its caller canceled before it was done.
-	SettlementCancelled()
-}
+// Observer receives a node's events; package observe turns them into metrics.
+type Observer = policy.Observer
 
-var _ decide.DetailObserver = DetailObserver(nil)
+// DetailObserver is an Observer that receives further events.
+type DetailObserver = policy.DetailObserver

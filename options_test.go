@@ -2,16 +2,7 @@ package murmurate
 
 import (
 	"testing"
-
-	"github.com/murmurate/murmurate/internal/testkit"
 )
-
-func TestEveryOptionReachesTheNode(t *testing.T) {
-	testkit.CopiesEveryField(t, (*Options).internal, struct {
-		Network
-		Observer
-	}{})
-}
 
 func TestDefaultListenAddresses(t *testing.T) {
 	join := []string{"api.test"}
@@ -25,7 +16,7 @@ func TestDefaultListenAddresses(t *testing.T) {
 		"gossip is set":   {Options{Join: join, Secret: "s", Gossip: DefaultGossip}, DefaultGossip, DefaultPeer},
 		"peer is set":     {Options{Join: join, Secret: "s", Peer: DefaultPeer}, DefaultGossip, DefaultPeer},
 	} {
-		got := c.options.internal()
+		got := c.options.withDefaults()
 		if got.Gossip != c.gossip || got.Peer != c.peer {
 			t.Errorf("%s: listens on %s and %s", name, got.Gossip, got.Peer)
 		}

@@ -20,9 +20,9 @@ var mayCallNewTable = []string{
 	"limiter/*_test.go",
 	"limiter/limitertest/run.go",
 
-	"internal/cli/replay/engine.go",       // must fail rather than forget
-	"internal/cluster/driver/holdings.go", // copies the options of the table that it was given
-	"internal/cluster/fallback/values.go", // holds only Redis keys, which are never forgotten
+	"internal/cli/replay/engine.go",   // must fail rather than forget
+	"cluster/replication/holdings.go", // copies the options of the table that it was given
+	"cluster/share/values.go",         // holds only Redis keys, which are never forgotten
 }
 
 // A test or benchmark that calls limiter.NewTable gets a mode that nodes do not run.

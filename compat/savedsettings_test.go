@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -273,8 +273,8 @@ func TestSavedSecondIdentityKey(t *testing.T) {
 // refuse such a start.
 func strand(t *testing.T, dir string) {
 	t.Helper()
-	j := testkit.Value(journal.Open(dir, nil))
-	bucket := j.Bucket(journal.Identity)
+	j := testkit.Value(store.Open(dir, nil))
+	bucket := j.Bucket(store.Identity)
 	record := bytes.TrimSuffix(testkit.Value(bucket.All())["key"], []byte("}"))
 	record = fmt.Appendf(record, `,"stranded":{"quotas_end":%d,"override":0}}`, time.Now().AddDate(0, 1, 0).UnixNano())
 	testkit.Must(t, bucket.Put(map[string][]byte{"key": record}))

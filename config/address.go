@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/cluster/membership"
 )
 
 // endpoint is a parsed HOST:PORT.
@@ -58,13 +58,13 @@ func parseLiteral(written string) (endpoint, error) {
 // parseSeed returns the normal form of an entry of cluster.join: HOST:PORT, HOST with
 // defaultPort, or the name of SRV records.
 func parseSeed(written string, defaultPort uint16) (string, error) {
-	if discovery.IsSRV(written) {
+	if membership.IsSRV(written) {
 		return written, nil
 	}
 	if strings.HasPrefix(written, "_") {
 		return "", fmt.Errorf("an SRV name must be _SERVICE._PROTOCOL.NAME without a port, such as _gossip._tcp.api.example, got %q", printable(written))
 	}
-	host := discovery.Host(written)
+	host := membership.SeedHost(written)
 	bracketedIP := isIP(host) && written == "["+host+"]"
 	if bracketedIP || isIP(written) || hostName.MatchString(written) {
 		return endpoint{host, defaultPort}.String(), nil

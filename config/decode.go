@@ -8,17 +8,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // decode stores n in dst, whose type s describes, and reports whether it did.
 // A null or invalid value leaves dst unchanged.
-func (d *document) decode(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+func (d *document) decode(n *syntax.Node, s *schema, path string, dst reflect.Value) bool {
 	switch {
-	case n.Kind == configfile.Null:
+	case n.Kind == syntax.Null:
 		return false
-	case s.short != "" && (n.Scalar() || (n.Kind == configfile.List && s.fields[s.short].doc.steps)):
+	case s.short != "" && (n.Scalar() || (n.Kind == syntax.List && s.fields[s.short].doc.steps)):
 		return d.decodeSetting(n, s.fields[s.short], join(path, s.short), dst)
 	case dst.Kind() == reflect.Pointer:
 		value := reflect.New(dst.Type().Elem())
@@ -36,7 +36,7 @@ func (d *document) decode(n *configfile.Node, s *schema, path string, dst reflec
 	}
 }
 
-func (d *document) decodeScalar(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+func (d *document) decodeScalar(n *syntax.Node, s *schema, path string, dst reflect.Value) bool {
 	if !n.Scalar() {
 		d.fault(int(n.Line), path, "expected %s, got %s%s", kindNames[s.kind], describe(n), shapeHint(n, s))
 		return false
@@ -65,8 +65,8 @@ func (d *document) decodeScalar(n *configfile.Node, s *schema, path string, dst 
 
 // unambiguous removes the trailing zeros from a number such as 1.000 in JSON or TOML, where the
 // point cannot be a thousands separator.
-func unambiguous(n *configfile.Node, written string) string {
-	if _, fraction, _ := strings.Cut(written, "."); n.Kind == configfile.Number && len(fraction) == 3 && bareNumber.MatchString(written) {
+func unambiguous(n *syntax.Node, written string) string {
+	if _, fraction, _ := strings.Cut(written, "."); n.Kind == syntax.Number && len(fraction) == 3 && bareNumber.MatchString(written) {
 		return strings.TrimSuffix(strings.TrimRight(written, "0"), ".")
 	}
 	return written
@@ -76,8 +76,8 @@ func unambiguous(n *configfile.Node, written string) string {
 // YAML anchors, and an editor's reference to the JSON Schema.
 var ignoredName = regexp.MustCompile(`^(x-|[._]|\$schema$)`)
 
-func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
-	if n.Kind != configfile.Map {
+func (d *document) decodeGroup(n *syntax.Node, s *schema, path string, dst reflect.Value) bool {
+	if n.Kind != syntax.Map {
 		d.fault(int(n.Line), path, "expected a map (%s: ...), got %s", s.names[0], describe(n))
 		return false
 	}
@@ -117,14 +117,14 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 var endsInNumber = regexp.MustCompile(`^([+-]|\pL*\p{Sc} ?)?[0-9][0-9.]*$`)
 
 // splitAtComma reports whether YAML has read one number as two entries, as in {rate: 1,50/month}.
-func splitAtComma(before, entry *configfile.Node) bool {
-	return entry.Kind == configfile.Null && entry.Line == before.Line &&
+func splitAtComma(before, entry *syntax.Node) bool {
+	return entry.Kind == syntax.Null && entry.Line == before.Line &&
 		endsInNumber.MatchString(before.Value) && strings.IndexAny(entry.Key, "0123456789") == 0
 }
 
 // isSecondRate reports whether YAML has read a list of rates as several entries, as in {rate: 50/h, 200/day}.
-func isSecondRate(before, entry *configfile.Node) bool {
-	if before.Key != "rate" || entry.Kind != configfile.Null {
+func isSecondRate(before, entry *syntax.Node) bool {
+	if before.Key != "rate" || entry.Kind != syntax.Null {
 		return false
 	}
 	_, err := policy.ParseRate(entry.Key)
@@ -133,7 +133,7 @@ func isSecondRate(before, entry *configfile.Node) bool {
 
 // unknown reports an entry that the group at path does not have. top says that
 // the group is a whole file.
-func (d *document) unknown(entry *configfile.Node, s *schema, path string, top bool) {
+func (d *document) unknown(entry *syntax.Node, s *schema, path string, top bool) {
 	if top && ignoredName.MatchString(entry.Key) {
 		return
 	}
@@ -157,13 +157,13 @@ func (d *document) unknown(entry *configfile.Node, s *schema, path string, top b
 	}
 }
 
-func (d *document) decodeList(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+func (d *document) decodeList(n *syntax.Node, s *schema, path string, dst reflect.Value) bool {
 	elements := n.Children
-	if n.Kind != configfile.List {
+	if n.Kind != syntax.List {
 		if !d.isElement(n, s.elem, path) {
 			return false
 		}
-		elements = []configfile.Node{*n}
+		elements = []syntax.Node{*n}
 	}
 	// An invalid element keeps its place, so that the others keep their paths.
 	decoded := reflect.MakeSlice(dst.Type(), 0, 0)
@@ -194,7 +194,7 @@ func (d *document) decodeList(n *configfile.Node, s *schema, path string, dst re
 
 // isElement reports whether n can stand for a list with one element of type s.
 // If not, it reports the error.
-func (d *document) isElement(n *configfile.Node, s *schema, path string) bool {
+func (d *document) isElement(n *syntax.Node, s *schema, path string) bool {
 	switch {
 	case s.kind == group && !hasSetting(n, s):
 		d.fault(int(n.Line), path, "expected a list such as [{%s: ..., %s: ...}], got %s", s.names[0], s.names[1], describe(n))
@@ -207,18 +207,18 @@ func (d *document) isElement(n *configfile.Node, s *schema, path string) bool {
 }
 
 // hasSetting reports whether n is a map with at least one setting of group s.
-func hasSetting(n *configfile.Node, s *schema) bool {
-	return slices.ContainsFunc(n.Children, func(entry configfile.Node) bool { return s.fields[entry.Key] != nil })
+func hasSetting(n *syntax.Node, s *schema) bool {
+	return slices.ContainsFunc(n.Children, func(entry syntax.Node) bool { return s.fields[entry.Key] != nil })
 }
 
 var kindNames = map[kind]string{text: "a string", number: "a number", boolean: "true or false", duration: "a duration", ratio: "a number", amount: "an amount"}
 
 // describe names a node in an error.
-func describe(n *configfile.Node) string {
+func describe(n *syntax.Node) string {
 	switch n.Kind {
-	case configfile.Map:
+	case syntax.Map:
 		return "a map"
-	case configfile.List:
+	case syntax.List:
 		return "a list"
 	default:
 		return `"` + printable(n.Value) + `"`
@@ -226,11 +226,11 @@ func describe(n *configfile.Node) string {
 }
 
 // shapeHint explains a list of issuers, and a key source that YAML read as a map.
-func shapeHint(n *configfile.Node, s *schema) string {
-	if s.about == "JWT.issuer" && n.Kind == configfile.List {
+func shapeHint(n *syntax.Node, s *schema) string {
+	if s.about == "JWT.issuer" && n.Kind == syntax.List {
 		return "; list several issuers, each with its keys, under " + issuersPath
 	}
-	if !s.doc.sources || n.Kind != configfile.Map || len(n.Children) != 1 || !n.Children[0].Scalar() {
+	if !s.doc.sources || n.Kind != syntax.Map || len(n.Children) != 1 || !n.Children[0].Scalar() {
 		return ""
 	}
 	return fmt.Sprintf(`; remove the space in "%s: %s"`, printable(n.Children[0].Key), printable(n.Children[0].Value))

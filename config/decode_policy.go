@@ -4,17 +4,17 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // decodeSetting is decode for the setting s of a group. Some settings of a policy can be written in
 // forms that their Go fields cannot hold, so it stores those elsewhere in the group.
-func (d *document) decodeSetting(n *configfile.Node, s *schema, path string, group reflect.Value) bool {
+func (d *document) decodeSetting(n *syntax.Node, s *schema, path string, group reflect.Value) bool {
 	switch {
-	case s.kind == priceMap && n.Kind != configfile.Null:
+	case s.kind == priceMap && n.Kind != syntax.Null:
 		return d.decodePrices(n, s, path, group.Addr().Interface().(priceSetter))
-	case s.doc.steps && n.Kind == configfile.List:
+	case s.doc.steps && n.Kind == syntax.List:
 		return d.decodeSteps(n, s, path, group.Addr().Interface().(*policy.Cooldown))
 	case (s.doc.money || s.doc.weekday) && n.Scalar():
 		written, ok := d.expand(n, s, path)
@@ -31,7 +31,7 @@ func (d *document) decodeSetting(n *configfile.Node, s *schema, path string, gro
 }
 
 // decodeSteps stores a list of durations in c.For and c.Then.
-func (d *document) decodeSteps(n *configfile.Node, s *schema, path string, c *policy.Cooldown) bool {
+func (d *document) decodeSteps(n *syntax.Node, s *schema, path string, c *policy.Cooldown) bool {
 	if len(n.Children) == 0 {
 		d.fault(int(n.Line), path, "is empty: list durations such as [1min, 10min, 1d], or remove it")
 		return false
@@ -53,8 +53,8 @@ type priceSetter interface {
 }
 
 // decodePrices stores a map from cost names to prices in set.
-func (d *document) decodePrices(n *configfile.Node, s *schema, path string, set priceSetter) bool {
-	if n.Kind != configfile.Map {
+func (d *document) decodePrices(n *syntax.Node, s *schema, path string, set priceSetter) bool {
+	if n.Kind != syntax.Map {
 		d.fault(int(n.Line), path, "expected a map such as {input_tokens: 0.15}, got %s", describe(n))
 		return false
 	}
@@ -63,7 +63,7 @@ func (d *document) decodePrices(n *configfile.Node, s *schema, path string, set 
 		at := join(path, printable(entry.Key))
 		var price string
 		switch first := d.child(n, entry.Key); {
-		case bareNumber.MatchString(entry.Key) && entry.Kind == configfile.Null: // YAML splits {a: 0,15}
+		case bareNumber.MatchString(entry.Key) && entry.Kind == syntax.Null: // YAML splits {a: 0,15}
 			d.fault(int(entry.Line), path, "has a number with a comma: write a price with a point, such as 0.15 or 1500.50")
 		case first != entry && first != nil:
 			d.fault(int(entry.Line), at, "is already set on line %d", first.Line)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -151,7 +151,7 @@ func TestExamplesOfTheSecurityPage(t *testing.T) {
 }
 
 // notePaths adds the paths below n, without list indexes, to paths.
-func notePaths(n *configfile.Node, path string, paths map[string]bool) {
+func notePaths(n *syntax.Node, path string, paths map[string]bool) {
 	if n.Key != "" {
 		path = join(path, n.Key)
 		paths[path] = true

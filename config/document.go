@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/diff"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
@@ -36,7 +36,7 @@ type document struct {
 	// ignored holds the exemptions whose optional condition is empty.
 	ignored map[string]bool
 	// indexes speeds up lookups in large maps.
-	indexes map[*configfile.Node]map[string]*configfile.Node
+	indexes map[*syntax.Node]map[string]*syntax.Node
 	// broken reports that the configuration file could not be parsed, or that decoding has stopped.
 	broken bool
 	// hasStopped reports that decoding cannot go on, because there are too many errors or too little memory.
@@ -52,7 +52,7 @@ type document struct {
 	// issuersFromFlag reports that http.jwt.issuers is not from the file.
 	issuersFromFlag bool
 	// settings are those of Watch.Settings.
-	settings []configdiff.Setting
+	settings []diff.Setting
 }
 
 // parseDocument parses a configuration file; name is what errors call it.
@@ -63,11 +63,11 @@ func parseDocument(room *resources.Room, name string, data []byte) *document {
 		unsound: make(map[string]bool), above: make(map[string]bool), unnamed: make(map[string]bool),
 		explicit: make(map[string]bool), ignored: make(map[string]bool),
 		room:    room,
-		indexes: make(map[*configfile.Node]map[string]*configfile.Node),
+		indexes: make(map[*syntax.Node]map[string]*syntax.Node),
 	}
 	d.config.Policies = nil
 	d.config.Limiter.MaxKeys = resources.NodeMemory().DefaultMaxKeys(false)
-	if tree, err := configfile.ParseWithin(room, name, data); err != nil {
+	if tree, err := syntax.ParseWithin(room, name, data); err != nil {
 		d.broken = true
 		d.fault(err.Line, "", "%s", err.Detail)
 		d.hasStopped = err.TooLarge
@@ -115,7 +115,7 @@ func (d *document) place(path string) (source *sourceFile, within string) {
 
 // find returns the node at path, or else the closest one that would contain it.
 // It returns nil if no file has any part of path.
-func (d *document) find(path string) (n *configfile.Node, exact bool) {
+func (d *document) find(path string) (n *syntax.Node, exact bool) {
 	source, within := d.place(path)
 	n = &source.tree
 	if listOf(path) == "overrides" {
@@ -136,9 +136,9 @@ func (d *document) find(path string) (n *configfile.Node, exact bool) {
 }
 
 // child follows one step of a path: a name, or an index followed by "]".
-func (d *document) child(n *configfile.Node, step string) *configfile.Node {
+func (d *document) child(n *syntax.Node, step string) *syntax.Node {
 	if digits, ok := strings.CutSuffix(step, "]"); ok {
-		if n.Kind != configfile.List {
+		if n.Kind != syntax.List {
 			return n // a single value in place of a list
 		}
 		if i, err := strconv.Atoi(digits); err == nil && i >= 0 && i < len(n.Children) {
@@ -151,7 +151,7 @@ func (d *document) child(n *configfile.Node, step string) *configfile.Node {
 		return n.Get(step)
 	}
 	if d.indexes[n] == nil {
-		d.indexes[n] = make(map[string]*configfile.Node)
+		d.indexes[n] = make(map[string]*syntax.Node)
 		for i := len(n.Children) - 1; i >= 0; i-- { // the first of a repeated key wins
 			d.indexes[n][n.Children[i].Key] = &n.Children[i]
 		}
@@ -162,7 +162,7 @@ func (d *document) child(n *configfile.Node, step string) *configfile.Node {
 // written reports whether a file gives path a value.
 func (d *document) written(path string) bool {
 	n, exact := d.find(path)
-	return exact && n.Kind != configfile.Null
+	return exact && n.Kind != syntax.Null
 }
 
 // line returns the line of the node that find returns, or 0.

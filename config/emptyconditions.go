@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 // A template whose variable is missing leaves a condition that is present but empty. Such a
@@ -33,12 +33,12 @@ func isCondition(s *schema, path string) bool {
 
 // checkEmpty reports n, which has been decoded into dst, if it is an empty condition. That is an error,
 // unless the file shows that its author expects it.
-func (d *document) checkEmpty(n *configfile.Node, s *schema, path string, dst reflect.Value) {
+func (d *document) checkEmpty(n *syntax.Node, s *schema, path string, dst reflect.Value) {
 	empty := (s.kind == group && len(n.Children) == 0) || ((dst.Kind() == reflect.String || dst.Kind() == reflect.Slice) && dst.Len() == 0)
 	if !empty || !isCondition(s, path) {
 		return
 	}
-	expected := hasOptionalPlaceholder(n) || (s.about == "Policy.match" && n.Kind != configfile.Null)
+	expected := hasOptionalPlaceholder(n) || (s.about == "Policy.match" && n.Kind != syntax.Null)
 	if !expected {
 		if reported := d.unsound[path] || d.above[path]; !reported {
 			d.fault(int(n.Line), path, "is empty: give it a value, or remove it")
@@ -64,8 +64,8 @@ func (d *document) checkEmpty(n *configfile.Node, s *schema, path string, dst re
 }
 
 // hasOptionalPlaceholder reports whether n or one of its elements has the form ${VAR:-}.
-func hasOptionalPlaceholder(n *configfile.Node) bool {
-	isOptional := func(n configfile.Node) bool { return strings.Contains(n.Value, ":-}") }
+func hasOptionalPlaceholder(n *syntax.Node) bool {
+	isOptional := func(n syntax.Node) bool { return strings.Contains(n.Value, ":-}") }
 	return isOptional(*n) || slices.ContainsFunc(n.Children, isOptional)
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -74,7 +74,7 @@ func (s setting) readSecret(path string, f *files) (string, error) {
 		return "", fmt.Errorf("the file %s %w", path, err)
 	}
 	// Only tokens are text. Other secrets are key material, where every byte counts.
-	if decoded, invalid := configfile.DecodeText(data); s.kind == list && invalid == nil {
+	if decoded, invalid := syntax.DecodeText(data); s.kind == list && invalid == nil {
 		data = decoded
 	}
 	secret := strings.TrimSpace(string(data))

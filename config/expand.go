@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 // placeholderPattern matches ${VAR} and ${VAR:-default}.
@@ -48,7 +48,7 @@ func newExpander(s Source) *expander {
 
 // expand returns the text of a scalar. ok is false after an error, and for a
 // value that expands to nothing and so counts as omitted.
-func (d *document) expand(n *configfile.Node, s *schema, path string) (value string, ok bool) {
+func (d *document) expand(n *syntax.Node, s *schema, path string) (value string, ok bool) {
 	if !strings.Contains(n.Value, "${") {
 		return n.Value, true
 	}
@@ -86,7 +86,7 @@ func (d *document) expand(n *configfile.Node, s *schema, path string) (value str
 }
 
 // reportUnexpanded reports a value that contains ${ although nothing is substituted.
-func (d *document) reportUnexpanded(n *configfile.Node, s *schema, path string) {
+func (d *document) reportUnexpanded(n *syntax.Node, s *schema, path string) {
 	// A secret can contain anything, and has rules of its own. So can the text of a denial.
 	mayBeLiteral := s.secret || strings.Contains(path, ".deny.") || !placeholder.MatchString(n.Value)
 	if mayBeLiteral {

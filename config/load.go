@@ -7,7 +7,7 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
 
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/cluster/membership"
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
@@ -69,9 +69,9 @@ func load(d *document, s Source, f *files) (*Config, error) {
 		return d.written(path) || slices.ContainsFunc(set, func(a assignment) bool { return a.path == path })
 	}
 	addressGiven := given("cluster.gossip") || given("cluster.peer")
-	if !addressGiven && discovery.ListensOnNetwork(c.Cluster.Join, c.Cluster.Secret) {
-		c.Cluster.Gossip = discovery.NetworkGossip
-		c.Cluster.Peer = discovery.NetworkPeer
+	if !addressGiven && membership.ListensOnNetwork(c.Cluster.Join, c.Cluster.Secret) {
+		c.Cluster.Gossip = membership.NetworkGossip
+		c.Cluster.Peer = membership.NetworkPeer
 	}
 	if c.Node.DataDir != "" && !given(maxKeysPath) {
 		c.Limiter.MaxKeys = resources.NodeMemory().DefaultMaxKeys(true)

@@ -1,11 +1,11 @@
 package config
 
 import (
-	"regexp/syntax"
+	regexpsyntax "regexp/syntax"
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -41,7 +41,7 @@ type tooLargeError struct{ room *resources.Room }
 func (e tooLargeError) Error() string { return e.room.Refusal() }
 
 // hasRoom reports whether decoding can go on with n, and allocate that many bytes. If they do not fit, it stops decoding.
-func (d *document) hasRoom(n *configfile.Node, path string, bytes int64) bool {
+func (d *document) hasRoom(n *syntax.Node, path string, bytes int64) bool {
 	if !d.hasStopped && !d.room.Has(bytes) {
 		d.stop(int(n.Line), path, d.room.Refusal())
 	}
@@ -92,7 +92,7 @@ func compiledExpressionBytes(regex string) int64 {
 	if regex == "" {
 		return 0
 	}
-	parsed, err := syntax.Parse(regex, syntax.Perl)
+	parsed, err := regexpsyntax.Parse(regex, regexpsyntax.Perl)
 	if err != nil {
 		return 0 // validation reports it
 	}
@@ -100,8 +100,8 @@ func compiledExpressionBytes(regex string) int64 {
 }
 
 // instructionBytes returns the size of the program for re, without compiling it.
-func instructionBytes(re *syntax.Regexp) int64 {
-	if re.Op == syntax.OpLiteral {
+func instructionBytes(re *regexpsyntax.Regexp) int64 {
+	if re.Op == regexpsyntax.OpLiteral {
 		return int64(len(re.Rune)) * compiledLiteralBytes
 	}
 	// An instruction can have its own copy of a class of characters, and a table of the same length.
@@ -110,7 +110,7 @@ func instructionBytes(re *syntax.Regexp) int64 {
 	for _, part := range re.Sub {
 		total += instructionBytes(part)
 	}
-	if re.Op == syntax.OpRepeat {
+	if re.Op == regexpsyntax.OpRepeat {
 		total *= int64(max(re.Min+1, re.Max))
 	}
 	return total

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -111,7 +111,7 @@ func TestCompiledBytesIsAnUpperBound(t *testing.T) { //nolint:paralleltest // me
 		c := testkit.Value(load(d, Source{}, newFiles()))
 		before := live()
 		set := testkit.Value(c.PolicySet())
-		outline := configdiff.NewOutline(nil, set)
+		outline := diff.NewOutline(nil, set)
 		if took := live() - before; took > d.compiledBytes() {
 			t.Errorf("%s: took %d bytes, and the bound is %d", name, took, d.compiledBytes())
 		}

@@ -4,29 +4,29 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 )
 
 // Outline reads what `murmurate config diff` sends to a node, and returns it with the warnings about
 // how the files are written. The node's environment, flags and certificates may be missing here, so
 // Outline checks only the syntax and the policies. The error is a [*Faults].
-func Outline(s Source) (configdiff.Outline, []Fault, error) {
+func Outline(s Source) (diff.Outline, []Fault, error) {
 	w := NewWatch(s)
 	w.forOutline = true
 	c, err := w.Load()
 	if err != nil {
-		return configdiff.Outline{}, nil, err
+		return diff.Outline{}, nil, err
 	}
 	set, err := c.withDataDir().PolicySet()
 	if err != nil {
-		return configdiff.Outline{}, nil, err
+		return diff.Outline{}, nil, err
 	}
-	return configdiff.NewOutline(w.settings, set), c.warnings, nil
+	return diff.NewOutline(w.settings, set), c.warnings, nil
 }
 
 // Settings returns the settings of the last valid configuration, for a comparison with an [Outline].
-func (w *Watch) Settings() []configdiff.Setting { return w.settings }
+func (w *Watch) Settings() []diff.Setting { return w.settings }
 
 // withDataDir returns a copy of c that may have durable limits.
 func (c *Config) withDataDir() *Config {
@@ -43,17 +43,17 @@ func (c *Config) validatePolicies(o *origin) []problem {
 }
 
 // outlineSettings returns the settings outside the policies, in the order of the file.
-func (c *Config) outlineSettings(originOf func(path string) configdiff.Origin) (list []configdiff.Setting) {
+func (c *Config) outlineSettings(originOf func(path string) diff.Origin) (list []diff.Setting) {
 	fields := reflect.ValueOf(c).Elem()
 	add := func(path string, value any, shown bool) {
-		s := configdiff.Setting{
+		s := diff.Setting{
 			Path: path, Origin: originOf(path), Identity: c.identityFrom(path),
 			Live: reloadable(path), LiveWith: certificateOf(path),
 		}
 		if shown {
 			s.Value = fmt.Sprint(value)
 		} else {
-			s.Value = configdiff.Hash(value)
+			s.Value = diff.Hash(value)
 			s.Hidden = true
 		}
 		list = append(list, s)
@@ -64,7 +64,7 @@ func (c *Config) outlineSettings(originOf func(path string) configdiff.Origin) (
 	add(tokensPath, withoutFileContents(c.HTTP.Tokens), false) // an Outline does not read their files
 	add(issuersPath, c.HTTP.JWT.Issuers, false)
 	list[len(list)-1].Issuers = outlineIssuers(c.HTTP.JWT.Issuers)
-	return append(list, configdiff.Webhooks(c.webhookHashes()))
+	return append(list, diff.Webhooks(c.webhookHashes()))
 }
 
 // webhookHashes returns a hash of each policy's own webhook, by the policy's name.
@@ -72,16 +72,16 @@ func (c *Config) webhookHashes() map[string]string {
 	hashes := make(map[string]string)
 	for i := range c.Policies {
 		if p := &c.Policies[i]; p.Webhook != (Webhook{}) {
-			hashes[p.Name] = configdiff.Hash(p.Webhook)
+			hashes[p.Name] = diff.Hash(p.Webhook)
 		}
 	}
 	return hashes
 }
 
-func outlineIssuers(issuers []JWTIssuer) (list []configdiff.Issuer) {
-	hash := configdiff.Hash
+func outlineIssuers(issuers []JWTIssuer) (list []diff.Issuer) {
+	hash := diff.Hash
 	for _, i := range issuers {
-		list = append(list, configdiff.Issuer{
+		list = append(list, diff.Issuer{
 			Name: hash(i.Issuer), Secret: hash(i.Secret), PublicKey: hash(i.PublicKey), JWKSFile: hash(i.JWKSFile),
 			JWKSURL: hash(i.JWKSURL), Audience: hash(i.Audience), Qualifies: !i.SharedSubjects,
 		})
@@ -103,9 +103,9 @@ func (c *Config) identityFrom(path string) string {
 	var key identitykey.Key
 	var err error
 	switch {
-	case path == configdiff.SecretPath:
+	case path == diff.SecretPath:
 		key, err = identitykey.Resolve("", c.Cluster.Secret)
-	case path == configdiff.IdentityKeyPath && c.Cluster.IdentityKey != "":
+	case path == diff.IdentityKeyPath && c.Cluster.IdentityKey != "":
 		key, err = identitykey.Resolve(c.Cluster.IdentityKey, "")
 	default:
 		return ""
@@ -113,17 +113,17 @@ func (c *Config) identityFrom(path string) string {
 	if err != nil {
 		return "malformed" // which differs from the key of any node that has started
 	}
-	return configdiff.Hash(key.Fingerprints)
+	return diff.Hash(key.Fingerprints)
 }
 
 // outlineOrigin says where the setting at path has its value from.
-func (o *origin) outlineOrigin(path string) configdiff.Origin {
+func (o *origin) outlineOrigin(path string) diff.Origin {
 	_, assigned := o.set[path]
 	switch {
 	case assigned, path == issuersPath && o.doc.issuersFromFlag:
-		return configdiff.FromProcess
+		return diff.FromProcess
 	case o.doc.written(path):
-		return configdiff.FromFile
+		return diff.FromFile
 	}
-	return configdiff.FromDefault
+	return diff.FromDefault
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 )
 
 func TestOutlineHasNoFreeText(t *testing.T) {
@@ -30,9 +30,9 @@ func TestOutlineHasNoFreeText(t *testing.T) {
 		hidden++
 	}
 
-	fromFile := func(string) configdiff.Origin { return configdiff.FromFile }
+	fromFile := func(string) diff.Origin { return diff.FromFile }
 	outline := c.outlineSettings(fromFile)
-	changes := configdiff.CompareSettings(Default().outlineSettings(fromFile), outline)
+	changes := diff.CompareSettings(Default().outlineSettings(fromFile), outline)
 	text, err := json.Marshal([]any{outline, changes})
 	if err != nil || len(changes) != hidden || strings.Contains(string(text), secret) {
 		t.Errorf("%d changes, want %d without the secret, in %s (%v)", len(changes), hidden, text, err)

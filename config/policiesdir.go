@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 const policiesDirPath = "policies_dir"
@@ -52,7 +52,7 @@ func (d *document) readPoliciesDir(dir string, f *files) error {
 // An invalid policy still takes an index, so that each file has its own path.
 func (d *document) readPolicy(file string, data []byte, err error) {
 	s := root.fields["policies"].elem
-	tree, syntax := configfile.ParseWithin(d.room, file, data)
+	tree, syntaxErrors := syntax.ParseWithin(d.room, file, data)
 	nested := tree.Get("policies") != nil
 	if strings.EqualFold(filepath.Ext(file), ".toml") && len(tree.Children) > 0 && !nested && !hasSetting(&tree, s) {
 		// Other tools may keep their TOML files in the same directory.
@@ -68,13 +68,13 @@ func (d *document) readPolicy(file string, data []byte, err error) {
 		d.stop(0, path, err.Error())
 	case err != nil:
 		d.fault(0, path, "%v", err)
-	case syntax != nil && syntax.TooLarge:
-		d.stop(syntax.Line, path, syntax.Detail)
-	case syntax != nil:
-		d.fault(syntax.Line, path, "%s", syntax.Detail)
-	case tree.Kind == configfile.Null:
+	case syntaxErrors != nil && syntaxErrors.TooLarge:
+		d.stop(syntaxErrors.Line, path, syntaxErrors.Detail)
+	case syntaxErrors != nil:
+		d.fault(syntaxErrors.Line, path, "%s", syntaxErrors.Detail)
+	case tree.Kind == syntax.Null:
 		d.fault(0, path, "is empty: put a policy there, or remove the file")
-	case tree.Kind == configfile.List:
+	case tree.Kind == syntax.List:
 		d.fault(line, path, "is a list, but a file in policies_dir is one policy: put each into a file of its own")
 	case nested:
 		d.fault(line, path, "a file in policies_dir is one policy: write its settings (name: ...) without policies: around them")

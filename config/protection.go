@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 // protection is a reloadable setting whose default leaves the node open.
@@ -56,7 +56,7 @@ func (p protection) name() string { return p.path[len(parent(p.path))+1:] }
 // a template leaves it when a variable is missing.
 func (v *validator) valuelessProtections() {
 	for _, p := range protections {
-		if n, exact := v.doc.find(p.path); exact && n.Kind == configfile.Null && !p.on(v.Config) {
+		if n, exact := v.doc.find(p.path); exact && n.Kind == syntax.Null && !p.on(v.Config) {
 			v.report(p.path, "has no value, so it would restrict nothing: give it a value, or write %s: %s", p.name(), p.off)
 		}
 	}

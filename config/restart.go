@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 )
 
 // reloadable reports whether a node can apply a change of the setting at path without a restart.
@@ -41,7 +41,7 @@ func certificateOf(path string) string {
 // http.inline_limits, http.jwt, top, webhook, redis.max_life, how the Envoy service counts and
 // answers, and the certificates. Turning TLS on or off needs a restart.
 func (c *Config) NeedRestart(next *Config) []string {
-	asGiven := func(string) configdiff.Origin { return configdiff.FromFile }
-	changes := configdiff.CompareSettings(c.outlineSettings(asGiven), next.outlineSettings(asGiven))
-	return configdiff.NeedRestart(changes)
+	asGiven := func(string) diff.Origin { return diff.FromFile }
+	changes := diff.CompareSettings(c.outlineSettings(asGiven), next.outlineSettings(asGiven))
+	return diff.NeedRestart(changes)
 }

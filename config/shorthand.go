@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 // A match may be written with a list under host, path or cidr, and with regex in place of a
@@ -19,22 +19,22 @@ func (s *schema) isMatch() bool { return s.fields["path_regex"] != nil }
 
 // expandShorthand renames the entries of a match to the settings that hold them. It does not
 // write to the old entries, which YAML aliases may share.
-func expandShorthand(n *configfile.Node, s *schema) {
-	var entries []configfile.Node
+func expandShorthand(n *syntax.Node, s *schema) {
+	var entries []syntax.Node
 	for _, entry := range n.Children {
-		if plural, ok := plurals[entry.Key]; ok && (entry.Kind == configfile.List || s.fields[entry.Key] == nil) {
+		if plural, ok := plurals[entry.Key]; ok && (entry.Kind == syntax.List || s.fields[entry.Key] == nil) {
 			entry.Key = plural
 		}
 		if name, ok := regexLists[entry.Key]; ok {
 			fields := entry.Children
-			if entry.Kind != configfile.List {
-				fields = []configfile.Node{entry}
+			if entry.Kind != syntax.List {
+				fields = []syntax.Node{entry}
 			}
 			if slices.ContainsFunc(fields, hasRegex) {
-				regexes := configfile.Node{Kind: configfile.List, Key: name, Line: entry.Line}
-				regexes.Children = slices.DeleteFunc(slices.Clone(fields), func(f configfile.Node) bool { return !hasRegex(f) })
+				regexes := syntax.Node{Kind: syntax.List, Key: name, Line: entry.Line}
+				regexes.Children = slices.DeleteFunc(slices.Clone(fields), func(f syntax.Node) bool { return !hasRegex(f) })
 				entries = append(entries, regexes)
-				entry.Kind = configfile.List
+				entry.Kind = syntax.List
 				entry.Children = slices.DeleteFunc(slices.Clone(fields), hasRegex)
 				if len(entry.Children) == 0 {
 					continue
@@ -46,8 +46,8 @@ func expandShorthand(n *configfile.Node, s *schema) {
 	n.Children = entries
 }
 
-func hasRegex(field configfile.Node) bool {
-	return field.Kind == configfile.Map && field.Get("regex") != nil
+func hasRegex(field syntax.Node) bool {
+	return field.Kind == syntax.Map && field.Get("regex") != nil
 }
 
 // allowShorthand adds the same forms to the JSON Schema of a match.

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
@@ -9,21 +9,21 @@ import (
 type sourceFile struct {
 	file string
 	data []byte
-	tree configfile.Node
+	tree syntax.Node
 	// pruned reports that tree has lost its overrides. whole is then the complete tree, once it has been needed.
 	pruned bool
-	whole  *configfile.Node
+	whole  *syntax.Node
 }
 
 // treeWithOverrides returns the complete tree, and parses the file again if necessary. If there is
 // no room for that, it returns the pruned tree, so an error has the line of the list instead of its own.
-func (s *sourceFile) treeWithOverrides(room *resources.Room) *configfile.Node {
+func (s *sourceFile) treeWithOverrides(room *resources.Room) *syntax.Node {
 	if !s.pruned {
 		return &s.tree
 	}
 	if s.whole == nil {
 		s.whole = &s.tree
-		if tree, err := configfile.ParseWithin(room, s.file, s.data); err == nil {
+		if tree, err := syntax.ParseWithin(room, s.file, s.data); err == nil {
 			s.whole = &tree
 		}
 	}

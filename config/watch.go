@@ -1,7 +1,7 @@
 package config
 
 import (
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
@@ -20,7 +20,7 @@ type Watch struct {
 
 	notes    []Fault
 	unsafe   []Fault
-	settings []configdiff.Setting
+	settings []diff.Setting
 
 	forOutline bool // see Outline
 }

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // planOutline returns an outline with every field. All its parts depend on the arguments.
-func planOutline(name string, count int64) configdiff.Outline {
+func planOutline(name string, count int64) diff.Outline {
 	budget := limiter.Limit{
 		Algorithm: limiter.Quota, Count: count, Period: time.Hour, Durable: true, Unit: limiter.Money, UnitName: "usd",
 	}
@@ -25,12 +25,12 @@ func planOutline(name string, count int64) configdiff.Outline {
 	}
 	renamed := plan
 	renamed.Name = name
-	secret := configdiff.Setting{Path: configdiff.SecretPath, Value: name, Hidden: true, Origin: configdiff.FromFile, Identity: name}
-	return configdiff.NewOutline([]configdiff.Setting{secret}, testkit.Value(policy.NewSet(plan, renamed)))
+	secret := diff.Setting{Path: diff.SecretPath, Value: name, Hidden: true, Origin: diff.FromFile, Identity: name}
+	return diff.NewOutline([]diff.Setting{secret}, testkit.Value(policy.NewSet(plan, renamed)))
 }
 
-func (adminFake) CompareConfig(next configdiff.Outline) (configdiff.Diff, error) {
-	return configdiff.Compare(planOutline("old", 1000), next), nil
+func (adminFake) CompareConfig(next diff.Outline) (diff.Diff, error) {
+	return diff.Compare(planOutline("old", 1000), next), nil
 }
 
 // changeCalls has each status of POST /v1/config/diff, and the refusal of a protected policy's reset.

@@ -13,12 +13,12 @@ import (
 
 // followUps are the files that build a later call from a check, field by field.
 var followUps = map[string]string{
-	"internal/cluster/fallback/account.go":      "usage that a share charges to the owner",
-	"internal/node/durableshare/share/entry.go": "the same for a durable limit",
-	"internal/cluster/route/ticket.go":          "the void of a durable check",
-	"internal/cluster/driver/unconfirmed.go":    "the refund of an unconfirmed charge",
-	"internal/node/decide/settle.go":            "a settlement, from what internal/node/receipt has kept",
-	"internal/node/lease/holding.go":            "the renewal or release of a concurrency lease",
+	"cluster/share/account.go":                    "usage that a share charges to the owner",
+	"internal/node/durableshare/offline/entry.go": "the same for a durable limit",
+	"cluster/route/ticket.go":                     "the void of a durable check",
+	"cluster/replication/unconfirmed.go":          "the refund of an unconfirmed charge",
+	"internal/node/decide/settle.go":              "a settlement, from what internal/node/receipt has kept",
+	"internal/node/lease/holding.go":              "the renewal or release of a concurrency lease",
 }
 
 // Each follow-up needs other fields, so no test can tell whether it should have a new one. This test

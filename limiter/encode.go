@@ -17,7 +17,7 @@ import (
 // The remaining lifetime of a counter may carry extras in its lowest bits:
 // see [codec.AppendWithExtras].
 //
-// States are also stored: internal/node/datadir saves them, and changes them with [EditCounters],
+// States are also stored: internal/store saves them, and changes them with [EditCounters],
 // which expects the counters before all other records. Every later release must read version 1.
 const stateVersion = 1
 

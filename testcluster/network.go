@@ -9,10 +9,10 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
-// network adapts a memnet.Host to murmurate.Network.
+// network adapts a memnet.Host to cluster.Network.
 type network struct{ host *memnet.Host }
 
-// ListenGossip implements murmurate.Network.
+// ListenGossip implements cluster.Network.
 func (n network) ListenGossip(addr string) (cluster.GossipTransport, error) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -21,7 +21,7 @@ func (n network) ListenGossip(addr string) (cluster.GossipTransport, error) {
 	return n.host.ListenGossip(at.Port())
 }
 
-// ListenPeer implements murmurate.Network.
+// ListenPeer implements cluster.Network.
 func (n network) ListenPeer(_ context.Context, addr string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -30,7 +30,7 @@ func (n network) ListenPeer(_ context.Context, addr string) (net.Listener, error
 	return n.host.Listen(at.Port())
 }
 
-// DialPeer implements murmurate.Network.
+// DialPeer implements cluster.Network.
 func (n network) DialPeer(ctx context.Context, network, addr string) (net.Conn, error) {
 	return n.host.DialContext(ctx, network, addr)
 }

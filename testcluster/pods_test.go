@@ -34,7 +34,7 @@ type firewall struct {
 	rejects bool
 }
 
-// pod is a node and its murmurate.Network.
+// pod is a node and its cluster.Network.
 type pod struct {
 	*murmurate.Node
 	pods   *pods

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/cluster/hotkey"
 )
 
 func main() {

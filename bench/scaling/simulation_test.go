@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/cluster/hotkey"
 )
 
 func TestHotKeysSaveHopsAndAdmitNoMore(t *testing.T) {

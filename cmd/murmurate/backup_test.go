@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 )
 
 func TestFailedTransfers(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	remote "github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 	pool "github.com/murmurate/murmurate/internal/web/remote"
 )
 
@@ -177,7 +177,7 @@ func (c *client) readToken() error {
 	if err != nil {
 		return fmt.Errorf("token file: %w", err)
 	}
-	text, invalid := configfile.DecodeText(data)
+	text, invalid := syntax.DecodeText(data)
 	if invalid != nil {
 		return fmt.Errorf("token file %s: %w", c.tokenFile, invalid)
 	}

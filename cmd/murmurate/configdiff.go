@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/base/plaintext"
-	"github.com/murmurate/murmurate/internal/configdiff"
 )
 
 func newConfigDiff(sh *shell) *cobra.Command {
@@ -90,17 +90,17 @@ func explainDiffRefusal(err error) error {
 var errLosesCounts = errors.New("durable counts would no longer apply")
 
 // configDiff is the response of POST /v1/config/diff.
-type configDiff struct{ configdiff.Diff }
+type configDiff struct{ diff.Diff }
 
 // verdict returns the error that gives the command its exit code.
 func (d configDiff) verdict() error {
-	step := configdiff.HowToStartOver(d.Losses)
+	step := diff.HowToStartOver(d.Losses)
 	switch {
-	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Protected }):
-		return fmt.Errorf("%w, and the node will refuse the file because the policy is protected; %s", errLosesCounts, configdiff.HowToProceed)
+	case slices.ContainsFunc(d.Losses, func(l diff.Loss) bool { return l.Protected }):
+		return fmt.Errorf("%w, and the node will refuse the file because the policy is protected; %s", errLosesCounts, diff.HowToProceed)
 	case step != "":
 		return fmt.Errorf("%w, and the node will refuse the file; follow the fix, or, %s", errLosesCounts, step)
-	case slices.ContainsFunc(d.Losses, func(l configdiff.Loss) bool { return l.Durable && !l.Possible && !l.Meant }):
+	case slices.ContainsFunc(d.Losses, func(l diff.Loss) bool { return l.Durable && !l.Possible && !l.Meant }):
 		return fmt.Errorf("%w; follow the fix, unless you mean them to start from zero", errLosesCounts)
 	case d.LosesDurableCounts():
 		return fmt.Errorf("%w to clients that send what is described above; the node will accept the file, so follow the fix unless you have no such clients", errLosesCounts)
@@ -136,7 +136,7 @@ func (d configDiff) text(w *strings.Builder) {
 	}
 }
 
-func lossLabel(l *configdiff.Loss) string {
+func lossLabel(l *diff.Loss) string {
 	switch {
 	case l.Protected:
 		return "loses protected counts"
@@ -152,7 +152,7 @@ func lossLabel(l *configdiff.Loss) string {
 	return "loses counts that are not durable"
 }
 
-func lossSubject(l *configdiff.Loss) string {
+func lossSubject(l *diff.Loss) string {
 	if l.Policy == "" {
 		return "every policy"
 	}

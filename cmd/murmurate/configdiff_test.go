@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -53,15 +53,15 @@ func TestConfigDiffExitCodes(t *testing.T) {
 
 func TestConfigDiffPrintsTheStepUntilTheFileHasIt(t *testing.T) {
 	t.Parallel()
-	loss := configdiff.Loss{Policy: "plan", Setting: "http.jwt.issuers", Durable: true, StartOver: map[string]string{"plan": "plan-0123abcd"}}
-	err := configDiff{configdiff.Diff{Losses: []configdiff.Loss{loss}}}.verdict()
+	loss := diff.Loss{Policy: "plan", Setting: "http.jwt.issuers", Durable: true, StartOver: map[string]string{"plan": "plan-0123abcd"}}
+	err := configDiff{diff.Diff{Losses: []diff.Loss{loss}}}.verdict()
 	if !errors.Is(err, errLosesCounts) || !strings.Contains(err.Error(), "write `start_over: plan-0123abcd` in policy plan") {
 		t.Errorf("got %v", err)
 	}
 
 	loss.StartOver = nil
 	loss.Meant = true
-	if err := (configDiff{configdiff.Diff{Losses: []configdiff.Loss{loss}}}).verdict(); err != nil {
+	if err := (configDiff{diff.Diff{Losses: []diff.Loss{loss}}}).verdict(); err != nil {
 		t.Errorf("with the step: %v", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 func newSettle(sh *shell) *cobra.Command {
@@ -91,7 +91,7 @@ func readUsageObject(value string, stdin io.Reader) (json.RawMessage, error) {
 	if err != nil {
 		return nil, usagef("--usage must be a JSON object, a file or -: %v", err)
 	}
-	text, invalid := configfile.DecodeText(data)
+	text, invalid := syntax.DecodeText(data)
 	if invalid != nil {
 		return nil, fmt.Errorf("--usage: %w", invalid)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/murmurate/murmurate"
 	murmuratecluster "github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/e2e/internal/harness"
-	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )

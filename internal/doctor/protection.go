@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -14,7 +14,7 @@ const maxNamedPolicies = 5
 // Protection returns a note if set has durable quotas that are not protected.
 func Protection(set *policy.Set) []Finding {
 	var names []string
-	for _, c := range configdiff.Counters(set) {
+	for _, c := range diff.Counters(set) {
 		if c.IsDurableQuota() && !c.Protected {
 			names = append(names, c.Policy)
 		}

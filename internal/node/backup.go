@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 )
 
 // errNotJoined keeps a node that has not found its cluster from acting as the whole cluster.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/internal/store"
 )
 
 // release is one step of closing a node.
@@ -88,7 +88,7 @@ func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 	n.stopped.Store(true)
 	// Beside a state directory, n.data keeps nothing, and has nothing to close.
 	if dir := cmp.Or(n.saved, n.data); dir != nil {
-		if err := dir.Close(saving); errors.Is(err, datadir.ErrNotSaved) {
+		if err := dir.Close(saving); errors.Is(err, store.ErrNotSaved) {
 			loss = errors.Join(loss, err)
 		} else if err != nil {
 			n.closed = errors.Join(n.closed, fmt.Errorf("closing the data directory: %w", err))

@@ -8,8 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -33,7 +32,7 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 	replies := n.calls.CallAll(ctx, doctorService, nil, doctorTimeout)
 	probing.Wait()
 
-	gossiped := make(map[string]membership.MemberStatus)
+	gossiped := make(map[string]cluster.MemberStatus)
 	for _, m := range n.Members() {
 		gossiped[m.ID] = m
 	}
@@ -44,7 +43,7 @@ func (n *Node) Doctor(ctx context.Context) doctor.Report {
 		status := gossiped[r.Member]
 		m := doctor.Member{
 			Name: r.Member, Version: status.Version, Policies: digests[r.Member],
-			Owner: status.Role == clustertypes.RoleOwner && status.State == clustertypes.StateActive && !n.isGuest(r.Member),
+			Owner: status.Role == cluster.RoleOwner && status.State == cluster.StateActive && !n.isGuest(r.Member),
 			Self:  r.Member == n.Name(), Distance: distances[r.Member],
 		}
 		m.Examination, m.NotExamined = readExamination(r)
@@ -80,7 +79,7 @@ func (n *Node) SetServerFindings(find func() []doctor.Finding) { n.serverFinding
 func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	o := &n.options
 	hasDisk := o.DataDir != ""
-	isOwner := n.View().Role == clustertypes.RoleOwner && !n.isGuest(n.Name())
+	isOwner := n.View().Role == cluster.RoleOwner && !n.isGuest(n.Name())
 	settings := doctor.Node{
 		Alone: o.Alone, Sealed: n.sealed.Load(), Owner: isOwner, NoStandby: o.NoStandby, DataDir: o.DataDir, Policies: n.Policies(),
 		KeepsState: n.keepsState() && n.isOnlyOwner(),

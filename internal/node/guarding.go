@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -18,13 +18,13 @@ type settingsKey struct{}
 
 // WithSettings gives the node that starts with ctx the settings of its configuration file. Some of them
 // decide which key a client gets. The public options have no field for them, because a Go program has none.
-func WithSettings(ctx context.Context, settings []configdiff.Setting) context.Context {
+func WithSettings(ctx context.Context, settings []diff.Setting) context.Context {
 	return context.WithValue(ctx, settingsKey{}, settings)
 }
 
 // proposal returns the proposal to run set with the node's present settings.
-func (n *Node) proposal(set *policy.Set) configdiff.Proposal {
-	return configdiff.Propose(guard.Counters(set), n.settings, n.settings)
+func (n *Node) proposal(set *policy.Set) diff.Proposal {
+	return diff.Propose(guard.Counters(set), n.settings, n.settings)
 }
 
 // openGuard returns an error if the node's directory shows that it must not run its policies.
@@ -84,15 +84,15 @@ func (n *Node) watchForFailure() {
 }
 
 // Verdict returns the losses that the node would find if it reloaded next. running are its settings.
-func (n *Node) Verdict(ctx context.Context, running []configdiff.Setting, next *configdiff.Outline) []configdiff.Loss {
+func (n *Node) Verdict(ctx context.Context, running []diff.Setting, next *diff.Outline) []diff.Loss {
 	return n.guard.Review(ctx, next.Proposal(running)).Losses
 }
 
 // otherOwners returns the names of the other members that may have durable counts.
 func (n *Node) otherOwners() (names []string) {
 	for _, m := range n.Members() {
-		isGone := m.State == clustertypes.StateLeft || m.State == clustertypes.StateEvicted
-		if m.Role != clustertypes.RoleClient && !isGone && m.ID != n.Name() {
+		isGone := m.State == cluster.StateLeft || m.State == cluster.StateEvicted
+		if m.Role != cluster.RoleClient && !isGone && m.ID != n.Name() {
 			names = append(names, m.ID)
 		}
 	}
@@ -104,7 +104,7 @@ func (n *Node) clientsByPolicies() []string {
 	digests := n.policyDigests()
 	clients := make(map[uint64]string)
 	for _, m := range n.Members() {
-		if digest, hasPolicies := digests[m.ID]; hasPolicies && m.Role == clustertypes.RoleClient && m.ID != n.Name() {
+		if digest, hasPolicies := digests[m.ID]; hasPolicies && m.Role == cluster.RoleClient && m.ID != n.Name() {
 			clients[digest] = m.ID
 		}
 	}

@@ -1,6 +1,6 @@
 package node
 
-import "github.com/murmurate/murmurate/internal/monitor/activity"
+import "github.com/murmurate/murmurate/internal/activity"
 
 // Health returns what the node tells dashboards about itself.
 func (n *Node) Health(reloads activity.Reloads) activity.Health {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/cluster/membership"
 )
 
 // advertiseAuto is the value of the advertise setting that asks for [hostAddress].
@@ -29,7 +29,7 @@ func hostAddress(ctx context.Context, bind netip.Addr, join []string) (netip.Add
 	if !bind.IsUnspecified() {
 		return bind, nil
 	}
-	own, err := discovery.InterfaceAddresses()
+	own, err := membership.InterfaceAddresses()
 	if err != nil {
 		return netip.Addr{}, err
 	}
@@ -63,7 +63,7 @@ func awaitSeeds(ctx context.Context, join []string) ([]netip.Addr, error) {
 	for {
 		var seeds []netip.Addr
 		var err error
-		for _, result := range discovery.NewResolver().Resolve(ctx, join, 0) {
+		for _, result := range membership.NewResolver().Resolve(ctx, join, 0) {
 			if result.Err != nil {
 				err = fmt.Errorf("the seed %s %w", result.Seed, result.Err)
 			}

@@ -8,11 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
-	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/membership"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -58,7 +57,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	places, err := n.data.RestoreMembers(datadir.Hashes{Current: self.Cluster, Recorded: recordedHash(last.Settings)})
+	places, err := n.data.RestoreMembers(store.Hashes{Current: self.Cluster, Recorded: recordedHash(last.Settings)})
 	if err != nil {
 		return err
 	}
@@ -76,11 +75,11 @@ func (n *Node) startClustered(ctx context.Context) error {
 	}
 	// A node without a data directory can take the client role at any time.
 	isClient := make(chan struct{}, 1)
-	follow := func(v *clustertypes.View) {
+	follow := func(v *cluster.View) {
 		n.driver.Follow(v)
 		n.guard.Wake()
-		if v.Role == clustertypes.RoleClient {
-			clustertypes.Signal(isClient)
+		if v.Role == cluster.RoleClient {
+			cluster.Signal(isClient)
 		}
 	}
 	var sessions sync.WaitGroup
@@ -100,13 +99,13 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Shared:        self.Cluster,
 		ConfigDigest:  announcedDigest(n.Policies()),
 		Notes:         n.exchangeNotes,
-		Connect:       n.connect(self, placement, n.overrides, tlsConfig, &sessions, o.Role == clustertypes.RoleClient),
+		Connect:       n.connect(self, placement, n.overrides, tlsConfig, &sessions, o.Role == cluster.RoleClient),
 		Follow:        follow,
 		Settled:       n.driver.Settled,
 		HasMirror:     n.driver.HasMirror,
 		AwaitsSeeds:   n.driver.AwaitsSeeds,
 		Missing:       n.driver.Missing,
-		Resolve:       discovery.LookUpFrom(ctx),
+		Resolve:       membership.LookUpFrom(ctx),
 		Trouble:       n.driver.Trouble,
 		Keeps:         n.driver.Keeps,
 		Original:      n.driver.Original,
@@ -160,7 +159,7 @@ const ownVoteWithin = 2 * time.Second
 // awaitOwnVote lets the only member of a cluster resume from its data directory, which
 // takes a few writes. Its first checks would otherwise get only a share.
 func (n *Node) awaitOwnVote(ctx context.Context) {
-	if v := n.view(); len(v.Announced()) == 1 && len(v.Peers()) == 0 && n.options.Role != clustertypes.RoleClient {
+	if v := n.view(); len(v.Announced()) == 1 && len(v.Peers()) == 0 && n.options.Role != cluster.RoleClient {
 		ctx, cancel := context.WithTimeout(ctx, ownVoteWithin)
 		defer cancel()
 		_ = n.driver.Settle(ctx) // readiness reports what is missing
@@ -175,7 +174,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, pl
 		Handler:   peerHandler{Meter: n.queue.Meter(), Owner: n.owner, Table: n.tables.Owned, Runner: n.runner},
 		Prefetch:  n.owner.Prefetch,
 		Parcels:   n.calls.Intercept(n.driver),
-		IsTooOld:  driver.IsTooOld,
+		IsTooOld:  replication.IsTooOld,
 		Placement: placement,
 		Feed:      n.overrides,
 		TLS:       tlsConfig,
@@ -207,20 +206,20 @@ const maxHandshakes = 3
 
 // connect returns the function that opens a session to a member. open counts the sessions
 // until they have ended. feed may be nil. With onDemand they send no heartbeats while idle.
-func (n *Node) connect(self transport.Identity, placement *lazyPlacement, feed transport.Feed, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) clustertypes.Connect {
+func (n *Node) connect(self transport.Identity, placement *lazyPlacement, feed transport.Feed, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) cluster.Connect {
 	dial := n.options.dialPeer()
 	handshakes := make(chan struct{}, maxHandshakes)
-	var start func(transport.ClientOptions) clustertypes.Peer
-	start = func(o transport.ClientOptions) clustertypes.Peer {
+	var start func(transport.ClientOptions) cluster.Peer
+	start = func(o transport.ClientOptions) cluster.Peer {
 		client := transport.Dial(o)
 		open.Go(func() { <-client.Done() })
 		idle := o
 		idle.OnDemand = true
 		idle.Feed = nil
 		idle.Logger = nil
-		return &session{client: client, idle: func() clustertypes.Peer { return start(idle) }}
+		return &session{client: client, idle: func() cluster.Peer { return start(idle) }}
 	}
-	return func(m clustertypes.Member) clustertypes.Peer {
+	return func(m cluster.Member) cluster.Peer {
 		options := transport.ClientOptions{
 			Address:     m.Address,
 			Peer:        m.ID,

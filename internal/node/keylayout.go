@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/keylayout"
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,9 +14,9 @@ func (n *Node) startKeyLayout() error {
 		return err
 	}
 	if n.tables.Owned.HadEarlierCounters() {
-		until = keylayout.Unknown
+		until = decide.LayoutUnknown
 	}
-	n.layout = keylayout.New(keylayout.Options{
+	n.layout = decide.NewKeyLayout(decide.KeyLayoutOptions{
 		Until: until, Save: n.data.SaveOldLayoutUntil, LastExpiry: n.tables.lastRedisExpiry, Logger: n.options.Logger,
 		Now: func() int64 { return n.clock.Now().Wall / int64(time.Millisecond) },
 	})

@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-
-	"github.com/murmurate/murmurate/policy"
 )
 
 type memoryQuotasKey struct{}
@@ -14,16 +12,5 @@ func WithQuotasInMemory(ctx context.Context) context.Context {
 	return context.WithValue(ctx, memoryQuotasKey{}, true)
 }
 
-// adoptQuotaDefault makes o follow [WithQuotasInMemory]. o must have policies.
-func (o *Options) adoptQuotaDefault(ctx context.Context) {
-	o.quotasInMemory = ctx.Value(memoryQuotasKey{}) != nil
-	o.Policies = o.withQuotaDefault(o.Policies)
-}
-
-// withQuotaDefault returns set as the node applies it.
-func (o *Options) withQuotaDefault(set *policy.Set) *policy.Set {
-	if o.quotasInMemory {
-		return set.WithQuotasInMemory()
-	}
-	return set
-}
+// keepsQuotasInMemory reports whether ctx comes from [WithQuotasInMemory].
+func keepsQuotasInMemory(ctx context.Context) bool { return ctx.Value(memoryQuotasKey{}) != nil }

@@ -11,16 +11,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/socketerr"
-	"github.com/murmurate/murmurate/internal/node/peercert"
 	"github.com/murmurate/murmurate/transport"
 )
-
-// Network replaces the machine's network; see murmurate.Network.
-type Network interface {
-	ListenGossip(addr string) (cluster.GossipTransport, error)
-	ListenPeer(ctx context.Context, addr string) (net.Listener, error)
-	DialPeer(ctx context.Context, network, addr string) (net.Conn, error)
-}
 
 // listenPeer opens the peer port.
 func (o *Options) listenPeer(ctx context.Context) (net.Listener, error) {
@@ -117,7 +109,7 @@ func listenError(err error, setting, addr string) error {
 // a secret nor certificates.
 func (n *Node) peerTLS() (*tls.Config, error) {
 	switch o := &n.options; {
-	case o.TLS != (TLSFiles{}):
+	case o.TLS != (cluster.TLSFiles{}):
 		var err error
 		n.certificates, err = transport.LoadCertificates(o.TLS.Cert, o.TLS.Key, o.TLS.CA)
 		if err != nil {
@@ -139,5 +131,5 @@ func (n *Node) SetCertificates(cert, key, ca []byte) error {
 	if n.certificates == nil {
 		return errNoCertificates
 	}
-	return peercert.Replace(n.certificates, cert, key, ca)
+	return replaceCertificates(n.certificates, cert, key, ca)
 }

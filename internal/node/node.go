@@ -8,34 +8,31 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/hotkey"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/membership"
+	"github.com/murmurate/murmurate/cluster/overrides"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/cluster/route"
+	"github.com/murmurate/murmurate/cluster/share"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
-	"github.com/murmurate/murmurate/internal/cluster/overrides"
-	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/backup"
-	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
 	"github.com/murmurate/murmurate/internal/node/intent"
-	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/internal/node/peerpolicies"
-	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/internal/overload"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/keyspace"
@@ -49,24 +46,26 @@ type Node struct {
 	options  Options
 	policies atomic.Pointer[policy.Set] // in force; never nil
 	setMu    sync.Mutex                 // serializes SetPolicies
-	settings []configdiff.Setting       // of the configuration file, or nil; setMu guards them
+	settings []diff.Setting             // of the configuration file, or nil; setMu guards them
 	guard    *guard.Guard               // judges the policies and settings
 	known    *peerpolicies.Finder       // adds the policies that only other members have
 	identity cluster.Identity
-	clock    *clustertypes.Clock
-	data     *datadir.Dir
-	saved    *datadir.Dir // for the snapshot and the overrides: data, or else a state directory
+	clock    *cluster.Clock
+	data     *store.Dir
+	saved    *store.Dir // for the snapshot and the overrides: data, or else a state directory
 	tables   *tables
 	ledger   *ledger.Runner
-	layout   *keylayout.Tracker
+	layout   *decide.KeyLayout
 	// spellings says whether the spellings of a key may have separate counts.
-	spellings *spellings.Tracker
+	spellings *decide.Spellings
+	// quotasInMemory is set by [WithQuotasInMemory].
+	quotasInMemory bool
 
-	view    func() *clustertypes.View
-	driver  *driver.Driver // runs the ownership protocol; nil when Alone
-	owner   *driver.Owner
+	view    func() *cluster.View
+	driver  *replication.Driver // runs the ownership protocol; nil when Alone
+	owner   *replication.Owner
 	router  *route.Router
-	share   *fallback.Share
+	share   *share.Share
 	hotKeys *hotkey.Cache          // nil if both caches are off
 	peers   *transport.Server      // nil when Alone
 	members *membership.Membership // nil when Alone
@@ -113,7 +112,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.adoptQuotaDefault(ctx)
+	if keepsQuotasInMemory(ctx) {
+		o.Policies = o.Policies.WithQuotasInMemory()
+	}
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
@@ -121,7 +122,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := newNode(o)
-	n.settings, _ = ctx.Value(settingsKey{}).([]configdiff.Setting)
+	n.quotasInMemory = keepsQuotasInMemory(ctx)
+	n.settings, _ = ctx.Value(settingsKey{}).([]diff.Setting)
 	n.sealed.Store(ctx.Value(sealedKey{}) != nil)
 	if err := n.start(ctx); err != nil {
 		// The start may have consumed saved counters. They are saved again even if ctx has ended.
@@ -141,7 +143,7 @@ const leaveWithin = 15 * time.Second
 // newNode returns a node that has not started. o has its defaults, and is valid.
 func newNode(o Options) *Node {
 	n := &Node{
-		options: o, clock: clustertypes.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
+		options: o, clock: cluster.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
 		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
@@ -227,7 +229,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 // makes the parts that decide calls from them.
 func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	o := &n.options
-	n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger)
+	n.data, err = store.OpenDir(o.DataDir, n.clock, o.Logger)
 	if err != nil {
 		return err
 	}
@@ -257,22 +259,21 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 	n.saved = n.openSaved()
 	restored := n.saved.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())
 	if !o.Alone {
-		n.driver = driver.New(driver.Options{
+		n.driver = replication.New(replication.Options{
 			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
-			Meter:  n.queue.Meter(),
-			Enter:  n.enterCluster,
-			Export: func(e *clustertypes.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
+			Meter: n.queue.Meter(),
+			Enter: n.enterCluster,
 
 			SavesTable: n.keepsState(),
 		})
 		n.driver.Remains(restored)
 	}
 	n.clock.Attach(n.tables.Shares)
-	n.share = fallback.NewShare(n.tables.Shares, n.clock, n.View)
+	n.share = share.NewShare(n.tables.Shares, n.clock, n.View)
 	if !o.Alone && (!o.NoTokenLeases || !o.NoDeniedCache) {
 		n.hotKeys = hotkey.New(hotkey.Options{NoLoans: o.NoTokenLeases, NoDenials: o.NoDeniedCache, Jitter: seed})
 	}
-	n.owner = driver.NewOwner(driver.OwnerOptions{
+	n.owner = replication.NewOwner(replication.OwnerOptions{
 		Table: n.tables.Owned, Clock: n.clock, Driver: n.driver, Ledger: n.ledger, Share: n.share, Hot: n.hotKeys,
 	})
 	n.owner.SetDeadline(o.Deadline)
@@ -290,17 +291,16 @@ func (n *Node) startCounters(seed jitter.Seed) (err error) {
 }
 
 // newRouter returns a router for the node's owner. observer may be nil.
-func (n *Node) newRouter(observer Observer) *route.Router {
+func (n *Node) newRouter(observer policy.Observer) *route.Router {
 	o := route.Options{
 		View: n.View, Local: n.owner, Locator: n.owner, Share: n.share, Clock: n.clock, Hot: n.hotKeys, Deadline: n.options.Deadline,
 		NewIntent: intent.New, Meter: n.queue.Meter(),
 		// The durable share needs a router, and so does not exist yet.
 		Void: func(call *limiter.Call) { n.durableShare.Void(call) },
 		// Users match the public type with errors.As.
-		Export: func(e *clustertypes.UnreachableError) error { return (*cluster.UnreachableError)(e) },
 	}
 	if observer != nil {
-		o.Observe = func(f route.Forwarded) { observer.Forward(string(f)) }
+		o.Observe = func(f cluster.Forwarded) { observer.Forward(string(f)) }
 	}
 	return route.New(o)
 }
@@ -309,20 +309,20 @@ func (n *Node) startAlone() error {
 	if n.options.Name == "" {
 		n.options.Name = "alone"
 	}
-	alone, err := clustertypes.AloneView(n.options.Name)
+	alone, err := cluster.AloneView(n.options.Name)
 	if err != nil {
 		return err
 	}
-	n.view = func() *clustertypes.View { return alone }
+	n.view = func() *cluster.View { return alone }
 	n.startCalls(nil)
 	return n.startOverrides()
 }
 
 // startCalls lets the node call services on other members. connect opens sessions to clients.
-func (n *Node) startCalls(connect clustertypes.Connect) {
+func (n *Node) startCalls(connect cluster.Connect) {
 	n.calls.Start(peercall.Cluster{
 		Self: n.options.Name, Members: n.Members, Client: n.clientMember, Connect: connect,
-		Sessions: func() map[string]clustertypes.Peer { return n.view().Sessions },
+		Sessions: func() map[string]cluster.Peer { return n.view().Sessions },
 	})
 	n.onClose("peer calls", n.calls.Close)
 	if service, is := n.runner.(interface{ Serve(*peercall.Exchange) }); is {

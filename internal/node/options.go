@@ -12,12 +12,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -31,47 +29,37 @@ const (
 	maxZone = 128
 )
 
-// Options has the fields of murmurate.Options, which documents them. Gossip, Peer, Label, Role
-// and Version are required.
+// Options has the fields of murmurate.Options, which documents them and converts to this type. Gossip,
+// Peer, Label, Role and Version are required.
 type Options struct {
-	Name, Zone, Version string
-	Alone               bool
-	Role                clustertypes.Role
+	Name, Zone string
+	Alone      bool
 
-	Gossip, Peer, Advertise, Label string
-	Join                           []string
-	Network                        Network
+	Gossip, Peer, Advertise string
+	Join                    []string
+	Label                   string
+	Role                    cluster.Role
 
 	Secret, SecondarySecret, IdentityKey string
 	Insecure                             bool
-	TLS                                  TLSFiles
+	TLS                                  cluster.TLSFiles
+	Network                              cluster.Network
+	WallClock                            func() time.Time
 
-	Deadline, EvictAfter                    time.Duration
+	Deadline                                time.Duration
 	NoStandby, NoTokenLeases, NoDeniedCache bool
+	EvictAfter                              time.Duration
 
-	DataDir  string
-	StateDir string
-	MaxKeys  int
-	MaxDebt  time.Duration
-	Policies *policy.Set
+	DataDir, StateDir string
+	MaxKeys           int
+	MaxDebt           time.Duration
+	Policies          *policy.Set
 
-	WallClock func() time.Time
-	Logger    *slog.Logger
-	Observer  Observer
-
+	Version       string
+	Logger        *slog.Logger
+	Observer      policy.Observer
 	OnThreshold   func(policy.ThresholdEvent)
 	ThresholdKeys bool
-
-	quotasInMemory bool // see WithQuotasInMemory
-}
-
-// TLSFiles names the PEM files of the peer certificates.
-type TLSFiles struct{ Cert, Key, CA string }
-
-// Observer receives the events of the engine and of the router.
-type Observer interface {
-	decide.Observer
-	Forward(outcome string)
 }
 
 // withDefaults fills in the optional fields.
@@ -111,8 +99,8 @@ func (o *Options) validate() error {
 	if o.MaxDebt < 0 {
 		invalid("MaxDebt: must not be negative, got %v", o.MaxDebt)
 	}
-	if o.Role != clustertypes.RoleOwner && o.Role != clustertypes.RoleClient {
-		invalid("Role: must be %q or %q, got %q", clustertypes.RoleOwner, clustertypes.RoleClient, o.Role)
+	if o.Role != cluster.RoleOwner && o.Role != cluster.RoleClient {
+		invalid("Role: must be %q or %q, got %q", cluster.RoleOwner, cluster.RoleClient, o.Role)
 	}
 	if err := o.checkDurable(o.Policies); err != nil {
 		invalid("Policies: %w", err)
@@ -123,7 +111,7 @@ func (o *Options) validate() error {
 	if o.Alone {
 		return errors.Join(errs...)
 	}
-	if o.Role == clustertypes.RoleClient && len(o.Join) == 0 {
+	if o.Role == cluster.RoleClient && len(o.Join) == 0 {
 		invalid("Join: a client owns no keys and needs at least one node to join")
 	}
 	for name, addr := range map[string]string{"Gossip": o.Gossip, "Peer": o.Peer} {
@@ -136,7 +124,7 @@ func (o *Options) validate() error {
 			invalid("%s: %s is not on loopback: set Secret, or Insecure to run without", name, addr)
 		}
 	}
-	if o.TLS != (TLSFiles{}) && (o.TLS.Cert == "" || o.TLS.Key == "" || o.TLS.CA == "") {
+	if o.TLS != (cluster.TLSFiles{}) && (o.TLS.Cert == "" || o.TLS.Key == "" || o.TLS.CA == "") {
 		invalid("TLS: Cert, Key and CA go together")
 	}
 	return errors.Join(errs...)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/decide"
 
 	"github.com/murmurate/murmurate/cluster"

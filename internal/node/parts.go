@@ -4,12 +4,11 @@ import (
 	"net"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
-	"github.com/murmurate/murmurate/internal/cluster/overrides"
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/membership"
+	"github.com/murmurate/murmurate/cluster/overrides"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -30,7 +29,7 @@ func (n *Node) Waits() *waiter.Scheduler { return n.waits }
 func (n *Node) Calls() *peercall.Exchange { return n.calls }
 
 // View returns the current view of the cluster. It must not be called before the node has joined.
-func (n *Node) View() *clustertypes.View { return n.view() }
+func (n *Node) View() *cluster.View { return n.view() }
 
 // Name returns the node's name.
 func (n *Node) Name() string { return n.options.Name }
@@ -55,7 +54,7 @@ func (n *Node) GossipAddr() net.Addr {
 type Parts struct {
 	Identity  cluster.Identity
 	Members   *membership.Membership
-	Driver    *driver.Driver
+	Driver    *replication.Driver
 	Router    *route.Router
 	Overrides *overrides.Overrides
 	Peers     *transport.Server

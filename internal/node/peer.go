@@ -8,25 +8,24 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/cluster/membership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
 
-// session makes a transport.Client a clustertypes.Peer.
+// session makes a transport.Client a cluster.Peer.
 type session struct {
 	client *transport.Client
-	idle   func() clustertypes.Peer
+	idle   func() cluster.Peer
 	tooOld atomic.Bool // see NoteTooOld
 }
 
-// Do implements clustertypes.Peer.
+// Do implements cluster.Peer.
 func (s *session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	return peerError(s.client.Do(ctx, deadline, call, results))
 }
 
-// DoEach implements clustertypes.Peer.
+// DoEach implements cluster.Peer.
 func (s *session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
 	s.client.DoEach(ctx, deadline, jobs)
 	for _, j := range jobs {
@@ -45,16 +44,16 @@ func peerError(err error) error {
 		case transport.CodeNotKept:
 			return cluster.ErrNotKept
 		case transport.CodeInDoubt:
-			return clustertypes.ErrInDoubt
+			return cluster.ErrInDoubt
 		case transport.CodeInvalid, transport.CodeOverloaded:
-			return classifiedError{err, clustertypes.ErrRejected}
+			return classifiedError{err, cluster.ErrRejected}
 		case transport.CodeLate, transport.CodeClosing:
-			return classifiedError{err, clustertypes.ErrNotSent}
+			return classifiedError{err, cluster.ErrNotSent}
 		default:
 		}
 	}
 	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) || errors.Is(err, transport.ErrNotSent) {
-		return classifiedError{err, clustertypes.ErrNotSent}
+		return classifiedError{err, cluster.ErrNotSent}
 	}
 	return err
 }
@@ -69,7 +68,7 @@ func (e classifiedError) Unwrap() error { return e.error }
 
 func (e classifiedError) Is(target error) bool { return target == e.class }
 
-// Post implements clustertypes.Peer.
+// Post implements cluster.Peer.
 func (s *session) Post(ctx context.Context, deadline time.Time, message []byte) ([]byte, error) {
 	answer, err := s.client.Post(ctx, deadline, message)
 	if transport.NotReceived(err) {
@@ -78,46 +77,46 @@ func (s *session) Post(ctx context.Context, deadline time.Time, message []byte) 
 	return answer, err
 }
 
-// Send implements clustertypes.Peer.
+// Send implements cluster.Peer.
 func (s *session) Send(message []byte, within time.Duration) bool {
 	return s.client.Send(message, within)
 }
 
-// NoteEcho implements clustertypes.Peer.
+// NoteEcho implements cluster.Peer.
 func (s *session) NoteEcho(age time.Duration) { s.client.NoteEcho(age) }
 
-// NoteTooOld implements clustertypes.Peer. It closes the connection, over which the two nodes would
+// NoteTooOld implements cluster.Peer. It closes the connection, over which the two nodes would
 // go on exchanging members and overrides.
 func (s *session) NoteTooOld() {
 	s.tooOld.Store(true)
 	s.client.Close()
 }
 
-// Reachable implements clustertypes.Peer.
+// Reachable implements cluster.Peer.
 func (s *session) Reachable() bool { return s.client.Reachable() }
 
-// Lasts implements clustertypes.Peer.
+// Lasts implements cluster.Peer.
 func (s *session) Lasts() time.Duration { return s.client.Lasts() }
 
-// Refused implements clustertypes.Peer.
+// Refused implements cluster.Peer.
 func (s *session) Refused() bool { return s.client.Refused() }
 
-// Exited implements clustertypes.Peer.
+// Exited implements cluster.Peer.
 func (s *session) Exited() bool { return s.client.Exited() }
 
-// Idle implements clustertypes.Peer.
-func (s *session) Idle() clustertypes.Peer { return s.idle() }
+// Idle implements cluster.Peer.
+func (s *session) Idle() cluster.Peer { return s.idle() }
 
-// BrokeWithin implements clustertypes.Peer.
+// BrokeWithin implements cluster.Peer.
 func (s *session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin(d) }
 
-// Answered implements clustertypes.Peer.
+// Answered implements cluster.Peer.
 func (s *session) Answered(d time.Duration) bool { return s.client.Answered(d) }
 
-// Alive implements clustertypes.Peer.
+// Alive implements cluster.Peer.
 func (s *session) Alive() bool { return s.client.Alive() }
 
-// Incompatible implements clustertypes.Peer.
+// Incompatible implements cluster.Peer.
 func (s *session) Incompatible() bool {
 	if s.tooOld.Load() {
 		return true
@@ -126,13 +125,13 @@ func (s *session) Incompatible() bool {
 	return errors.As(s.client.LastError(), &refusal) && refusal.Incompatible()
 }
 
-// Distrusted implements clustertypes.Peer.
+// Distrusted implements cluster.Peer.
 func (s *session) Distrusted() bool {
 	var failure interface{ Distrusted() bool }
 	return !s.client.Reachable() && errors.As(s.client.LastError(), &failure) && failure.Distrusted()
 }
 
-// Close implements clustertypes.Peer.
+// Close implements cluster.Peer.
 func (s *session) Close() { s.client.Close() }
 
 // lazyPlacement gives the transport access to a membership that is still starting. The

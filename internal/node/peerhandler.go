@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -23,9 +22,9 @@ const (
 	holdPoll   = 5 * time.Millisecond
 )
 
-// decider is the part of a driver.Owner that a peerHandler uses.
+// decider is the part of a replication.Owner that a peerHandler uses.
 type decider interface {
-	Do(call *limiter.Call, results []limiter.Result) (clustertypes.Kept, error)
+	Do(call *limiter.Call, results []limiter.Result) (cluster.Kept, error)
 	UsesPool(call *limiter.Call) bool
 }
 
@@ -106,7 +105,7 @@ func (h peerHandler) hold(call *limiter.Call, results []limiter.Result, within t
 }
 
 // awaitKept waits for the disk, the standby or a slow program.
-func awaitKept(kept clustertypes.Kept, late bool, within time.Duration) transport.Verdict {
+func awaitKept(kept cluster.Kept, late bool, within time.Duration) transport.Verdict {
 	if late {
 		within -= within / replyShare
 	}
@@ -124,7 +123,7 @@ func verdictOf(err error) transport.Verdict {
 	switch {
 	case err == nil:
 		return transport.Verdict{Code: transport.CodeOK}
-	case errors.Is(err, clustertypes.ErrInDoubt):
+	case errors.Is(err, cluster.ErrInDoubt):
 		return transport.Verdict{Code: transport.CodeInDoubt}
 	case is:
 		return transport.Verdict{Code: transport.CodeElsewhere, Holder: elsewhere.Holder}

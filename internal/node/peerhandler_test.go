@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/keyspace"
@@ -19,7 +18,7 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
-		owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clustertypes.NewClock()})
+		owner := replication.NewOwner(replication.OwnerOptions{Table: table, Clock: cluster.NewClock()})
 		h := peerHandler{Owner: owner, Table: table, Meter: new(overload.Meter)}
 		ops := []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 3}}
 		call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)
@@ -35,11 +34,10 @@ func TestHeldUpdateReceivesItsResult(t *testing.T) {
 func TestCallThatMayBeStaleDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
-	clock := clustertypes.NewClock()
-	export := func(e *clustertypes.ElsewhereError) error { return &cluster.ElsewhereError{Holder: e.Holder} }
-	withoutLease := driver.New(driver.Options{Table: table, Clock: clock, Export: export})
+	clock := cluster.NewClock()
+	withoutLease := replication.New(replication.Options{Table: table, Clock: clock})
 	defer withoutLease.Close()
-	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clock, Driver: withoutLease})
+	owner := replication.NewOwner(replication.OwnerOptions{Table: table, Clock: clock, Driver: withoutLease})
 	h := peerHandler{Owner: owner, Table: table, Meter: new(overload.Meter)}
 	call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 3}})
 	table.Open(ring.Partition(call.Subject.Point()))
@@ -54,14 +52,14 @@ func TestCallThatMayBeStaleDoesNotWaitForTheLease(t *testing.T) {
 }
 
 // poolingOwner counts for a side without a majority.
-type poolingOwner struct{ *driver.Owner }
+type poolingOwner struct{ *replication.Owner }
 
 func (poolingOwner) UsesPool(*limiter.Call) bool { return true }
 
 func TestCallThatMayBeStaleStaysOutOfThePool(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewNodeTable(limiter.TableOptions{Partitions: ring.Partitions})
-	owner := driver.NewOwner(driver.OwnerOptions{Table: table, Clock: clustertypes.NewClock()})
+	owner := replication.NewOwner(replication.OwnerOptions{Table: table, Clock: cluster.NewClock()})
 	h := peerHandler{Owner: poolingOwner{owner}, Table: table}
 	ops := []keyspace.CounterOp{{Kind: keyspace.OpAdd, Value: 3}}
 	call := limiter.NewUpdate(limiter.OriginRedis, limiter.Subject{Hi: 1, Lo: 2}, ops)

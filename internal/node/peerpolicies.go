@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/node/peerpolicies"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -13,7 +14,7 @@ func (n *Node) newPolicyFinder() *peerpolicies.Finder {
 	o := &n.options
 	return peerpolicies.New(peerpolicies.Options{
 		Own: n.Policies, Digests: n.otherDigests, Calls: n.calls,
-		Encrypted: o.Secret != "" || o.TLS != (TLSFiles{}),
+		Encrypted: o.Secret != "" || o.TLS != (cluster.TLSFiles{}),
 		Changed:   func() { n.index.Compile(n.known.Latest) },
 	})
 }

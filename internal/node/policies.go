@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/limiter"
@@ -26,7 +26,9 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	if set == nil {
 		return errNoPolicies
 	}
-	set = n.options.withQuotaDefault(set)
+	if n.quotasInMemory {
+		set = set.WithQuotasInMemory()
+	}
 	n.setMu.Lock()
 	defer n.setMu.Unlock()
 	return n.replacePoliciesLocked(set, n.proposal(set), func() error { return nil })
@@ -35,17 +37,17 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 // Reload is SetPolicies for a configuration file. settings are those in effect after the reload, and
 // afterRestart those of the next start. Once the node has accepted all that, it calls prepare, which
 // applies what the policies need. If that fails, the policies stay as they are.
-func (n *Node) Reload(set *policy.Set, settings, afterRestart []configdiff.Setting, prepare func() error) error {
+func (n *Node) Reload(set *policy.Set, settings, afterRestart []diff.Setting, prepare func() error) error {
 	n.setMu.Lock()
 	defer n.setMu.Unlock()
-	err := n.replacePoliciesLocked(set, configdiff.Propose(guard.Counters(set), settings, afterRestart), prepare)
+	err := n.replacePoliciesLocked(set, diff.Propose(guard.Counters(set), settings, afterRestart), prepare)
 	if err == nil {
 		n.settings = settings
 	}
 	return err
 }
 
-func (n *Node) replacePoliciesLocked(set *policy.Set, proposal configdiff.Proposal, prepare func() error) error {
+func (n *Node) replacePoliciesLocked(set *policy.Set, proposal diff.Proposal, prepare func() error) error {
 	if err := n.options.checkDurable(set); err != nil {
 		return err
 	}
@@ -101,7 +103,7 @@ func (n *Node) configureLedger(set *policy.Set) {
 // checkDurable returns an error if set has durable limits and the node cannot store them.
 // A node in the client role owns no counters, so it needs no data directory.
 func (o *Options) checkDurable(set *policy.Set) error {
-	if o.DataDir != "" || o.Role == clustertypes.RoleClient {
+	if o.DataDir != "" || o.Role == cluster.RoleClient {
 		return nil
 	}
 	if names := set.Durable(); len(names) > 0 {

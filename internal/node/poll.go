@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/overload"
 )
 
@@ -15,7 +15,7 @@ const pollInterval = 500 * time.Millisecond
 // pollOwners exchanges overrides and placement with one owner after another, at intervals and
 // whenever overridesChanged delivers. It also keeps the meter measuring, as an owner's heartbeats do.
 // It runs from when begin delivers until the returned function is called.
-func pollOwners(begin <-chan struct{}, view func() *clustertypes.View, meter *overload.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
+func pollOwners(begin <-chan struct{}, view func() *cluster.View, meter *overload.Meter, overridesChanged <-chan struct{}) func(context.Context) error {
 	stop := make(chan struct{})
 	done := make(chan struct{})
 	go func() {
@@ -47,7 +47,7 @@ func pollOwners(begin <-chan struct{}, view func() *clustertypes.View, meter *ov
 }
 
 // pollOwner contacts one reachable owner, a different one for each turn.
-func pollOwner(v *clustertypes.View, turn int) {
+func pollOwner(v *cluster.View, turn int) {
 	peers := v.Peers()
 	for i := range peers {
 		if s, ok := peers[(turn+i)%len(peers)].(*session); ok && s.Reachable() {

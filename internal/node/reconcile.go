@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/intent"
 )
@@ -40,9 +40,9 @@ func (n *Node) startReconciling() {
 	router := n.newRouter(nil) // these calls are not checks, so they are not observed
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { reconcile.Run(ctx, router, n.share) })
-	running.Go(func() { reconcile.Run(ctx, router, n.durableShare) })
-	running.Go(func() { reconcile.Run(ctx, router, intent.Source{Ledger: n.ledger}) })
+	running.Go(func() { share.Deliver(ctx, router, n.share) })
+	running.Go(func() { share.Deliver(ctx, router, n.durableShare) })
+	running.Go(func() { share.Deliver(ctx, router, intent.Source{Ledger: n.ledger}) })
 	n.onClose("reconciliation", func(closing context.Context) error {
 		n.awaitReconciled(closing)
 		awaitDelivery(closing, deliveryBeforeHandoff, n.durableShare.Pending)
@@ -87,7 +87,7 @@ func awaitDelivery(ctx context.Context, within time.Duration, pending func() int
 	fewest := pending()
 	progressAt := time.Now()
 	for fewest > 0 && ctx.Err() == nil && time.Since(progressAt) < maxDeliveryStall {
-		reconcile.Pause(ctx)
+		share.DeliveryPause(ctx)
 		if left := pending(); left < fewest {
 			fewest = left
 			progressAt = time.Now()

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// enterCluster implements driver.Options.Enter. A reset clears only what its own cluster has counted.
+// enterCluster implements replication.Options.Enter. A reset clears only what its own cluster has counted.
 // So a node that joins another cluster gives up its resets, and counts on under those of that cluster.
 func (n *Node) enterCluster(cluster uint64, continues bool) {
 	own := n.index.Resets()

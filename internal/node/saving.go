@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
 	"github.com/murmurate/murmurate/transport"
@@ -37,7 +37,7 @@ func (n *Node) restoreAfterLastRun() error {
 	if store == nil {
 		return nil
 	}
-	malformed, err := n.share.Restore(fallback.StoreOptions{Store: store, AppendLimit: transport.AppendLimit, ReadLimit: storedcall.ReadLimit})
+	malformed, err := n.share.Restore(share.StoreOptions{Store: store, AppendLimit: transport.AppendLimit, ReadLimit: storedcall.ReadLimit})
 	if err != nil {
 		return fmt.Errorf("data directory %s: reading the pending usage: %w", n.options.DataDir, err)
 	}
@@ -88,11 +88,11 @@ func (n *Node) offerCheckpoint(ctx context.Context) {
 	ask := func(member string, request []byte) ([]byte, error) {
 		if len(request) > peercall.MaxBytes {
 			n.options.Logger.Error("skipping the saved counters of a partition that is too large to send", "bytes", len(request))
-			return nil, driver.ErrTakesNoOffers
+			return nil, replication.ErrTakesNoOffers
 		}
 		reply, err := n.calls.Call(ctx, member, offerService, request, offerTimeout)
 		if errors.Is(err, peercall.ErrNoService) {
-			return nil, driver.ErrTakesNoOffers
+			return nil, replication.ErrTakesNoOffers
 		}
 		return reply, err
 	}

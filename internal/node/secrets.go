@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/membership"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
-	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -69,10 +69,10 @@ func (n *Node) checkExampleIdentity() error {
 }
 
 // storedKey describes the node's identity key to the data directory.
-func (n *Node) storedKey() datadir.Key {
+func (n *Node) storedKey() store.Key {
 	o := &n.options
 	unlabelled := Options{Label: DefaultLabel}
-	return datadir.Key{
+	return store.Key{
 		Check:         n.identity.Check(),
 		ClusterHashes: []uint64{o.clusterHash(n.identity), unlabelled.clusterHash(n.identity)},
 		Fixes:         o.identityFixes(),
@@ -81,7 +81,7 @@ func (n *Node) storedKey() datadir.Key {
 	}
 }
 
-// identityFixes implements datadir.Key.Fixes for two common mistakes: a first secret, and a stray newline.
+// identityFixes implements store.Key.Fixes for two common mistakes: a first secret, and a stray newline.
 func (o *Options) identityFixes() map[uint64]string {
 	fixes := make(map[uint64]string)
 	add := func(previous Options, fix string) {

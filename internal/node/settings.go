@@ -3,8 +3,8 @@ package node
 import (
 	"encoding/binary"
 
-	"github.com/murmurate/murmurate/internal/cluster/membership"
-	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/cluster/membership"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -12,15 +12,15 @@ import (
 // or nil if they do not. Without a record, only the seeds can tell whether they are right.
 // New values are recorded only once a peer has accepted them, or a second start would
 // take a mistake for the cluster's setting.
-func (n *Node) compareSettings(recorded datadir.Settings) (*membership.Change, error) {
+func (n *Node) compareSettings(recorded store.Settings) (*membership.Change, error) {
 	// The check value is derived for this purpose alone, so it tells nothing about the secret's other keys.
 	check, err := transport.DeriveKey(n.options.Secret, "secret check", 8)
 	if err != nil {
 		return nil, err
 	}
-	current := datadir.Settings{Label: n.options.Label, Secret: binary.BigEndian.Uint64(check), Identity: n.identity.Check()}
+	current := store.Settings{Label: n.options.Label, Secret: binary.BigEndian.Uint64(check), Identity: n.identity.Check()}
 	record := func() { n.data.SaveSettings(current) }
-	if recorded == (datadir.Settings{}) {
+	if recorded == (store.Settings{}) {
 		if len(n.options.Join) > 0 {
 			return &membership.Change{Accepted: record}, nil
 		}
@@ -46,8 +46,8 @@ func (n *Node) compareSettings(recorded datadir.Settings) (*membership.Change, e
 }
 
 // recordedHash returns the cluster hash of the recorded settings, or 0 if there are none.
-func recordedHash(recorded datadir.Settings) uint64 {
-	if recorded == (datadir.Settings{}) {
+func recordedHash(recorded store.Settings) uint64 {
+	if recorded == (store.Settings{}) {
 		return 0
 	}
 	return hashSettings(recorded.Label, recorded.Identity)

@@ -3,8 +3,8 @@ package node
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/cluster/clock"
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/cluster/clustertime"
 )
 
 // clusterSkew says which clocks are wrong, by a comparison with the other members.
@@ -18,7 +18,7 @@ func (n *Node) clusterSkew() string {
 // ownSkew says how the time for windows differs from this node's system clock. That is all that a
 // node knows if it is alone, or cut off from the majority.
 func (n *Node) ownSkew() string {
-	return clustertime.DescribeOwn(time.Duration(n.clock.Now().Wall), n.clock.Offset())
+	return clock.DescribeOwn(time.Duration(n.clock.Now().Wall), n.clock.Offset())
 }
 
 // skewLog warns of a difference from the system clock that the driver does not report.

@@ -4,8 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/keylayout"
-	"github.com/murmurate/murmurate/internal/node/spellings"
+	"github.com/murmurate/murmurate/internal/node/decide"
 )
 
 const (
@@ -19,7 +18,7 @@ func (n *Node) startSpellings() error {
 	if err != nil {
 		return err
 	}
-	n.spellings = spellings.New(spellings.Options{
+	n.spellings = decide.NewSpellings(decide.SpellingsOptions{
 		Separate: separate, Save: n.data.SaveSeparateSpellings,
 		Now: func() int64 { return n.clock.Now().Wall / int64(time.Millisecond) },
 	})
@@ -36,8 +35,8 @@ func (n *Node) startSpellings() error {
 // exchangeNotes implements membership.Options.Notes. The note of package spellings follows that of the key layout.
 func (n *Node) exchangeNotes(others map[string]string) string {
 	for _, note := range others {
-		if len(note) > keylayout.NoteBytes {
-			n.spellings.Adopt([]byte(note[keylayout.NoteBytes:]))
+		if len(note) > decide.LayoutNoteBytes {
+			n.spellings.Adopt([]byte(note[decide.LayoutNoteBytes:]))
 		}
 	}
 	return n.layout.Exchange(others) + string(n.spellings.Note())

@@ -8,8 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/datadir"
-	"github.com/murmurate/murmurate/journal"
+	"github.com/murmurate/murmurate/internal/store"
 )
 
 // A node that starts by itself and has no data directory keeps its counters and overrides in a state
@@ -25,7 +24,7 @@ const (
 
 // openSaved returns the directory for the counters that are not durable, and for the overrides.
 // The node must also run where it cannot write, so it keeps nothing if the state directory is unusable.
-func (n *Node) openSaved() *datadir.Dir {
+func (n *Node) openSaved() *store.Dir {
 	o := &n.options
 	if !o.usesStateDir() {
 		return n.data
@@ -67,7 +66,7 @@ func (n *Node) hasStateOfKey() bool {
 }
 
 // openStateDir opens a directory that only its owner can enter.
-func (n *Node) openStateDir(path string) (*datadir.Dir, error) {
+func (n *Node) openStateDir(path string) (*store.Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
@@ -78,8 +77,8 @@ func (n *Node) openStateDir(path string) (*datadir.Dir, error) {
 
 	deadline := time.Now().Add(stateLockWithin)
 	for {
-		dir, err := datadir.Open(path, n.clock, n.options.Logger)
-		if !errors.Is(err, journal.ErrLocked) || time.Now().After(deadline) {
+		dir, err := store.OpenDir(path, n.clock, n.options.Logger)
+		if !errors.Is(err, store.ErrLocked) || time.Now().After(deadline) {
 			return dir, err
 		}
 		time.Sleep(stateLockPoll)

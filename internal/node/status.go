@@ -6,38 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
-// Status has the fields of murmurate.Status, which documents them.
-type Status struct {
-	Ready, Majority                                           bool
-	UnreachableMembers                                        int
-	MembersLost                                               uint64
-	ConfigMismatches                                          int
-	ClockSkew                                                 time.Duration
-	OnShare                                                   bool
-	PendingUsage                                              int
-	ReplicationLag                                            time.Duration
-	UnsyncedPartitions                                        int
-	HandoffsIn, HandoffsOut                                   uint64
-	PendingIn, PendingOut                                     int
-	WaitingChecks                                             int
-	RefusedChecks                                             uint64
-	DiskErrors                                                uint64
-	DiskFailing                                               bool
-	OwnedKeys, ReplicaKeys, ShareKeys, MaxKeys, NonPolicyRoom int
-	PeerCertificateExpiry, PeerCAExpiry                       time.Time
-}
-
 // Status returns a snapshot of the node's health.
-func (n *Node) Status() Status {
-	s := Status{
+func (n *Node) Status() cluster.Status {
+	s := cluster.Status{
 		Ready: true, Majority: true,
 		OwnedKeys: n.tables.Owned.Len(), ShareKeys: n.tables.Shares.Len(), MaxKeys: n.tables.MaxKeys,
 		NonPolicyRoom: n.tables.NonPolicyRoom(), ClockSkew: n.clock.Offset().Abs(),
@@ -79,10 +55,10 @@ func (n *Node) Status() Status {
 }
 
 // Members lists the members that this node knows, including itself, by name.
-func (n *Node) Members() []membership.MemberStatus {
+func (n *Node) Members() []cluster.MemberStatus {
 	if n.members == nil {
-		return []membership.MemberStatus{{
-			Member:    clustertypes.Member{ID: n.options.Name, Role: clustertypes.RoleOwner, State: clustertypes.StateActive, Version: n.options.Version},
+		return []cluster.MemberStatus{{
+			Member:    cluster.Member{ID: n.options.Name, Role: cluster.RoleOwner, State: cluster.StateActive, Version: n.options.Version},
 			Reachable: true,
 			Owned:     1,
 		}}
@@ -91,42 +67,42 @@ func (n *Node) Members() []membership.MemberStatus {
 }
 
 // clientMember finds a member in the client role by its name.
-func (n *Node) clientMember(name string) (clustertypes.Member, bool) {
+func (n *Node) clientMember(name string) (cluster.Member, bool) {
 	if n.members == nil {
-		return clustertypes.Member{}, false
+		return cluster.Member{}, false
 	}
 	return n.members.Client(name)
 }
 
 // Readiness returns the membership's readiness, with the node's own conditions added.
-func (n *Node) Readiness() membership.Readiness {
-	r := membership.Readiness{Ready: true}
+func (n *Node) Readiness() cluster.Readiness {
+	r := cluster.Readiness{Ready: true}
 	if n.members != nil {
 		r = n.members.Readiness()
 	}
 	if n.suspended.Load() {
 		r.Ready = false
-		r.Conditions = append(r.Conditions, membership.Condition{Name: "counts", Detail: "the policies may lose durable counts; see the log"})
+		r.Conditions = append(r.Conditions, cluster.Condition{Name: "counts", Detail: "the policies may lose durable counts; see the log"})
 	}
 	if slow := n.engine.SlowOwners(); len(slow) > 0 {
 		bound := timing.Deadline.String()
 		if n.options.Deadline > 0 {
 			bound = fmt.Sprintf("cluster.deadline (%v)", n.options.Deadline)
 		}
-		r.Conditions = append(r.Conditions, membership.Condition{Name: "deadline", Detail: fmt.Sprintf(
+		r.Conditions = append(r.Conditions, cluster.Condition{Name: "deadline", Detail: fmt.Sprintf(
 			"checks forwarded to %s take longer than %s: give those nodes more CPU, or fix the network",
 			strings.Join(slow, ", "), bound)})
 	}
 	if skew := cmp.Or(n.clusterSkew(), n.ownSkew()); skew != "" {
-		r.Conditions = append(r.Conditions, membership.Condition{Name: "clock", Detail: skew})
+		r.Conditions = append(r.Conditions, cluster.Condition{Name: "clock", Detail: skew})
 	}
 	if full := n.tableTrouble(); full != "" {
-		r.Conditions = append(r.Conditions, membership.Condition{Name: "table", Detail: full})
+		r.Conditions = append(r.Conditions, cluster.Condition{Name: "table", Detail: full})
 	}
 	if n.options.DataDir == "" {
 		return r
 	}
-	c := membership.Condition{Name: "data_dir", OK: true}
+	c := cluster.Condition{Name: "data_dir", OK: true}
 	if err := errors.Join(n.data.Trouble(), n.dataLoss()); err != nil {
 		c.OK = false
 		c.Detail = strings.ReplaceAll(err.Error(), "\n", "; ")

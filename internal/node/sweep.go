@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/limiter"
@@ -23,7 +23,7 @@ const (
 
 // Sweep drops expired counters in the background until the returned function is called.
 // It calls afterEach after each sweep.
-func (t *tables) Sweep(clock *clustertypes.Clock, durable *ledger.Runner, resets *overrideindex.Index, afterEach func()) func(context.Context) error {
+func (t *tables) Sweep(clock *cluster.Clock, durable *ledger.Runner, resets *overrideindex.Index, afterEach func()) func(context.Context) error {
 	stop := make(chan struct{})
 	done := make(chan struct{})
 	go func() {

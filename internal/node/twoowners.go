@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 
-	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -27,7 +26,7 @@ const (
 // need a majority. Of two owners, the second by name is no majority on its own.
 func (n *Node) watchForTwoOwners() {
 	o := &n.options
-	if o.Alone || o.NoStandby || o.Role == clustertypes.RoleClient {
+	if o.Alone || o.NoStandby || o.Role == cluster.RoleClient {
 		return
 	}
 	ended := make(chan struct{})

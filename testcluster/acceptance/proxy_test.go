@@ -36,7 +36,7 @@ func (p *proxy) refuses(addr string) bool {
 	return true
 }
 
-// proxiedNetwork is a host's murmurate.Network.
+// proxiedNetwork is a host's cluster.Network.
 type proxiedNetwork struct {
 	host  *memnet.Host
 	proxy *proxy

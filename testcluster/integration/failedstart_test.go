@@ -17,7 +17,7 @@ import (
 
 // failingNetwork opens the peer port, and then has the start fail.
 type failingNetwork struct {
-	murmurate.Network
+	cluster.Network
 	afterListen func()
 	peer        net.Listener
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -109,9 +109,9 @@ func TestAnotherIdentityKey(t *testing.T) {
 // strand edits the identity record as release 0.5 did when it started with another key.
 func (r keyedRuns) strand(quotasEnd time.Time) {
 	r.t.Helper()
-	j := testkit.Value(journal.Open(r.dir, nil))
+	j := testkit.Value(store.Open(r.dir, nil))
 	defer j.Close()
-	bucket := j.Bucket(journal.Identity)
+	bucket := j.Bucket(store.Identity)
 	record := bytes.TrimSuffix(testkit.Value(bucket.All())["key"], []byte("}"))
 	record = fmt.Appendf(record, `,"stranded":{"quotas_end":%d,"override":0}}`, quotasEnd.UnixNano())
 	testkit.Must(r.t, bucket.Put(map[string][]byte{"key": record}))
@@ -164,7 +164,7 @@ func TestAnotherIdentityKeyInACluster(t *testing.T) {
 		}
 		c.Kill("n1")
 		c.Kill("n2")
-		j, err := journal.Open(dirs["n1"], nil)
+		j, err := store.Open(dirs["n1"], nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,7 @@ package integration
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster/route"
 	"github.com/murmurate/murmurate/internal/node"
 
 	"github.com/murmurate/murmurate"

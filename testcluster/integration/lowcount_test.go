@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,7 +25,7 @@ const planWithCredits = `
 func TestWayBackFromACountThatWasTooLow(t *testing.T) {
 	runCustomers(t, planWithCredits, func(t *testing.T, c *planCluster) {
 		slip := strings.Replace(planWithCredits, "10000", "10", 1)
-		diff := configdiff.Compare(configdiff.NewOutline(nil, c.first().Policies()), configdiff.NewOutline(nil, parsePolicies(t, slip)))
+		diff := diff.Compare(diff.NewOutline(nil, c.first().Policies()), diff.NewOutline(nil, parsePolicies(t, slip)))
 		wantParts(t, "warnings", fmt.Sprint(diff.Warnings), "the count of limit month falls from 10000 to 10")
 
 		// Every customer spends credits, and every other one runs out and is banned.

@@ -16,8 +16,8 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -333,7 +333,7 @@ func TestOverridesOnDisk(t *testing.T) {
 		}}
 		want := override(t, n, "top-secret-key", o, time.Hour)
 		override(t, n, "another-secret-key", blocked, 0)
-		if _, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, DataDir: dir}); !errors.Is(err, journal.ErrLocked) || !strings.Contains(err.Error(), dir) {
+		if _, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, DataDir: dir}); !errors.Is(err, store.ErrLocked) || !strings.Contains(err.Error(), dir) {
 			t.Errorf("a second node in one directory: %v", err)
 		}
 		if err := n.Close(t.Context()); err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -153,7 +153,7 @@ func TestComparisonPredictsWhatCustomersSee(t *testing.T) {
 		maps.Copy(edits, keepingEdits)
 		for name, edit := range edits {
 			next := withoutProtect(edit.text())
-			diff := configdiff.Compare(configdiff.NewOutline(nil, c.first().Policies()), configdiff.NewOutline(nil, parsePolicies(t, next)))
+			diff := diff.Compare(diff.NewOutline(nil, c.first().Policies()), diff.NewOutline(nil, parsePolicies(t, next)))
 			if len(diff.Changes) == 0 || diff.LosesDurableCounts() != (edit.fix != "") {
 				t.Errorf("%s: %+v", name, diff)
 			}

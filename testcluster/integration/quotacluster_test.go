@@ -14,8 +14,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -204,7 +203,7 @@ func (c quotaCluster) byCounts() (with, without string) {
 func storedCounters(t *testing.T, dir string) int {
 	twin := filepath.Join(t.TempDir(), "data")
 	testkit.Must(t, os.CopyFS(twin, os.DirFS(dir)))
-	d := testkit.Value(datadir.Open(twin, clustertypes.NewClockFrom(time.Now), slog.New(slog.DiscardHandler)))
+	d := testkit.Value(store.OpenDir(twin, cluster.NewClockFrom(time.Now), slog.New(slog.DiscardHandler)))
 	testkit.Must(t, d.Close(t.Context()))
 	return d.Stored()
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
+	"github.com/murmurate/murmurate/cluster/membership"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -190,7 +190,7 @@ func TestClusterOfOneServesQuotasUnderANameWithBothIPVersions(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	gossip := testkit.FreeAddr(t)
-	ctx := discovery.WithLookUp(t.Context(), func(context.Context, string) ([]netip.Addr, error) {
+	ctx := membership.WithLookUp(t.Context(), func(context.Context, string) ([]netip.Addr, error) {
 		return []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()}, nil
 	})
 	n := testkit.Value(murmurate.Start(ctx, murmurate.Options{

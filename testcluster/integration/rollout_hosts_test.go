@@ -25,7 +25,7 @@ type numberedHosts struct {
 	running map[string]hostedNode
 }
 
-// hostedNode is a node and its murmurate.Network.
+// hostedNode is a node and its cluster.Network.
 type hostedNode struct {
 	*murmurate.Node
 	host *memnet.Host

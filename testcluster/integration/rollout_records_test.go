@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -18,9 +18,9 @@ import (
 type memberRecords map[string][]byte
 
 // editBucket lets edit change the records of one bucket in the directory of a stopped node, and returns them.
-func editBucket(t *testing.T, dir string, name journal.Bucket, edit func(records map[string][]byte)) map[string][]byte {
+func editBucket(t *testing.T, dir string, name store.Bucket, edit func(records map[string][]byte)) map[string][]byte {
 	t.Helper()
-	j := testkit.Value(journal.Open(dir, nil))
+	j := testkit.Value(store.Open(dir, nil))
 	defer j.Close()
 	records := testkit.Value(j.Bucket(name).All())
 	edit(records)
@@ -28,14 +28,14 @@ func editBucket(t *testing.T, dir string, name journal.Bucket, edit func(records
 	return records
 }
 
-func readBucket(t *testing.T, dir string, name journal.Bucket) map[string][]byte {
+func readBucket(t *testing.T, dir string, name store.Bucket) map[string][]byte {
 	t.Helper()
 	return editBucket(t, dir, name, func(map[string][]byte) {})
 }
 
 func readMemberRecords(t *testing.T, dir string) memberRecords {
 	t.Helper()
-	return readBucket(t, dir, journal.Placement)
+	return readBucket(t, dir, store.Placement)
 }
 
 // latestHash returns the cluster hash of the latest placement, as it is written in keys.
@@ -81,7 +81,7 @@ func (m memberRecords) addCopiesOf07(formerHash string) {
 // wantOnly checks that m has the placement and the member record for a hash, and nothing else.
 func (m memberRecords) wantOnly(t *testing.T, hash string) {
 	t.Helper()
-	if m.latestHash() != hash || !driver.KnowsMembers(m.parts(hash)) {
+	if m.latestHash() != hash || !replication.KnowsMembers(m.parts(hash)) {
 		t.Fatalf("want a placement and a member record for the hash %s, got %q", hash, slices.Sorted(maps.Keys(m)))
 	}
 	for key := range m {
@@ -131,7 +131,7 @@ func TestDirectoryWithRecordsOfSeveralLabels(t *testing.T) {
 			withRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
 				r.stopAll()
 				alone := r.runAlone(other)
-				editBucket(t, r.dirs["n1"], journal.Placement, func(m map[string][]byte) { c.add(m, readMemberRecords(t, alone)) })
+				editBucket(t, r.dirs["n1"], store.Placement, func(m map[string][]byte) { c.add(m, readMemberRecords(t, alone)) })
 				if c.otherIsRecorded {
 					settings := readBucket(t, alone, "cluster")["settings"]
 					editBucket(t, r.dirs["n1"], "cluster", func(m map[string][]byte) { m["settings"] = settings })
@@ -151,7 +151,7 @@ func TestPlacementOutlastsAChangeOfLabel(t *testing.T) {
 	testkit.FullOnly(t)
 	withRollout(t, pinnedKey, func(t *testing.T, r *rollout) {
 		r.stopAll()
-		editBucket(t, r.dirs["n1"], journal.Placement, func(m map[string][]byte) {
+		editBucket(t, r.dirs["n1"], store.Placement, func(m map[string][]byte) {
 			for key := range m {
 				if strings.HasPrefix(key, "member-") {
 					m[key] = nil
@@ -191,8 +191,8 @@ func TestUndoingARejectedLabel(t *testing.T) {
 					t.Fatal("the label has not changed the hash")
 				}
 				rejected.wantOnly(t, rejected.latestHash())
-				members := driver.ReadMemberRecord(rejected.parts(rejected.latestHash())).State.Config
-				editBucket(t, dir, journal.Placement, func(m map[string][]byte) { edit(m, hash) })
+				members := replication.ReadMemberRecord(rejected.parts(rejected.latestHash())).State.Config
+				editBucket(t, dir, store.Placement, func(m map[string][]byte) { edit(m, hash) })
 
 				// Its peers are down, so only the directory can tell the node of them.
 				killTogether(r)
@@ -201,7 +201,7 @@ func TestUndoingARejectedLabel(t *testing.T) {
 				r.Stop("n1")
 				undone := readMemberRecords(t, dir)
 				undone.wantOnly(t, hash)
-				if got := driver.ReadMemberRecord(undone.parts(hash)).State.Config; got.Version != members.Version {
+				if got := replication.ReadMemberRecord(undone.parts(hash)).State.Config; got.Version != members.Version {
 					t.Errorf("the member record has the configuration %+v, want %+v", got, members)
 				}
 

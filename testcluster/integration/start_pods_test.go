@@ -16,8 +16,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/membership"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/discovery"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
@@ -75,7 +75,7 @@ type namespace struct {
 	starts int
 }
 
-// pod is a node and its murmurate.Network.
+// pod is a node and its cluster.Network.
 type pod struct {
 	hostedNode
 	namespace *namespace
@@ -163,7 +163,7 @@ func (ns *namespace) create(name string) *pod {
 	o.Network = p
 	o.Logger = ns.log.Logger().With("node", name)
 	server := ns.servers[ns.random.IntN(len(ns.servers))]
-	ctx := discovery.WithLookUp(ns.t.Context(), func(_ context.Context, host string) ([]netip.Addr, error) {
+	ctx := membership.WithLookUp(ns.t.Context(), func(_ context.Context, host string) ([]netip.Addr, error) {
 		if host == seedName {
 			return []netip.Addr{clusterIP}, nil
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// defaultPorts is a murmurate.Network for a node that listens on the default ports.
+// defaultPorts is a cluster.Network for a node that listens on the default ports.
 type defaultPorts struct{ *memnet.Host }
 
 func (h defaultPorts) ListenGossip(string) (cluster.GossipTransport, error) {

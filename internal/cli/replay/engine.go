@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"

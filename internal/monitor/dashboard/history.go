@@ -3,7 +3,7 @@ package dashboard
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/activity"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/activity"
 	"github.com/murmurate/murmurate/policy"
 )
 

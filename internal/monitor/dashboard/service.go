@@ -8,8 +8,8 @@ import (
 	"github.com/murmurate/murmurate/internal/node"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/activity"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 )
@@ -102,7 +102,7 @@ func (s *Service) now() time.Duration { return time.Since(s.origin) }
 
 // isClient reports the node's present role, which can change if it has no data directory.
 func (s *Service) isClient() bool {
-	return (*node.Node)(s.options.Node).View().Role == clustertypes.RoleClient
+	return (*node.Node)(s.options.Node).View().Role == cluster.RoleClient
 }
 
 // setHistoryLocked replaces the history.
@@ -132,7 +132,7 @@ func (s *Service) sample() {
 	// An owner collects on schedule, but a client's loop sleeps until it is woken.
 	isClient := s.isClient()
 	if s.wasClient && !isClient {
-		clustertypes.Signal(s.wake)
+		cluster.Signal(s.wake)
 	}
 	s.wasClient = isClient
 

@@ -3,7 +3,7 @@ package dashboard
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/activity"
 	"github.com/murmurate/murmurate/policy"
 )
 

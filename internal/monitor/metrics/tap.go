@@ -1,8 +1,8 @@
 package metrics
 
 import (
+	"github.com/murmurate/murmurate/internal/activity"
 	"github.com/murmurate/murmurate/internal/base/striped"
-	"github.com/murmurate/murmurate/internal/monitor/activity"
 )
 
 // NewTap returns a Tap on m.

@@ -3,10 +3,10 @@ package backup
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -21,7 +21,7 @@ func toLedger(e backupfile.Entry) ledger.Entry {
 
 // serveRead answers opReadCounts.
 func (s *Service) serveRead(q *request, r *response) error {
-	var confirmations []clustertypes.Kept
+	var confirmations []cluster.Kept
 	for i, p := range q.Partitions {
 		if p < 0 || p >= ring.Partitions {
 			return errMalformed
@@ -39,7 +39,7 @@ func (s *Service) serveRead(q *request, r *response) error {
 			r.Data = backupfile.AppendEntry(r.Data, backupfile.Entry{WindowCount: e.Count(), Extra: e.Extra})
 		}
 	}
-	deadline := time.Now().Add(driver.ExportTimeout)
+	deadline := time.Now().Add(replication.ExportTimeout)
 	for _, confirm := range confirmations {
 		if err := confirm(time.Until(deadline)); err != nil {
 			return err

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -129,7 +129,7 @@ func unmatchedLimits(then []backupfile.Policy, now map[string][]backupfile.Limit
 func changedKeys(then []backupfile.Policy, now *policy.Set) (warnings []string) {
 	for _, p := range then {
 		current, err := now.Policy(p.Name)
-		if err != nil || p.Key == nil || configdiff.KeepsKey(p.Key, current.Key) {
+		if err != nil || p.Key == nil || diff.KeepsKey(p.Key, current.Key) {
 			continue
 		}
 		former := fmt.Sprintf("the key %q", p.Key)

@@ -6,10 +6,10 @@ import (
 	"io"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/internal/node/usage"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 )
 
 // restorer runs one restore.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 	"github.com/murmurate/murmurate/ring"
 )
 

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/cluster/overrides"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/limiter"
@@ -30,11 +29,11 @@ type Node struct {
 	// DataDir is where a large file is kept during a restore. Empty: os.TempDir.
 	DataDir   string
 	Identity  cluster.Identity
-	Clock     *clustertypes.Clock
-	View      func() *clustertypes.View
+	Clock     *cluster.Clock
+	View      func() *cluster.View
 	Policies  func() *policy.Set
 	Calls     *peercall.Exchange
-	Owner     *driver.Owner
+	Owner     *replication.Owner
 	Overrides *overrides.Overrides
 	Index     *overrideindex.Index
 	// ErrClosed is what Backup and Restore return after Close.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -110,7 +110,7 @@ func (e *Engine) requireAllMembers() error {
 	for _, member := range v.Holders {
 		if !v.Reaches(member) {
 			return fmt.Errorf("%w: the key has no usage, except perhaps on the unreachable member %s; "+
-				"repeat the adjustment when that member is back or evicted", clustertypes.ErrNotKept, member)
+				"repeat the adjustment when that member is back or evicted", cluster.ErrNotKept, member)
 		}
 	}
 	return nil

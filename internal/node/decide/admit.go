@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -135,7 +135,7 @@ func (c *check) answered() bool {
 
 // unanswered reports whether a call has failed with err for want of an answer, while its caller was waiting.
 func unanswered(err error) bool {
-	return err != nil && errors.Is(err, clustertypes.ErrUnreachable) && !errors.Is(err, context.Canceled)
+	return err != nil && errors.Is(err, cluster.ErrUnreachable) && !errors.Is(err, context.Canceled)
 }
 
 // demand describes the checks of b, except for their flow.

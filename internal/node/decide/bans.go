@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -87,7 +87,7 @@ func (e *Engine) endKeptBans(ctx context.Context, l *lookup) error {
 	kept := slices.DeleteFunc(e.counterLimits(l), func(limit limiter.Limit) bool { return !KeepsUsage(limit) })
 	for _, p := range e.banParts(limiter.Reset, l, kept) {
 		err := e.sendToOwner(ctx, p)
-		if errors.Is(err, clustertypes.ErrRejected) {
+		if errors.Is(err, cluster.ErrRejected) {
 			return e.explainKeptBan(ctx, l, kept, err)
 		}
 		if err != nil {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -15,7 +15,7 @@ import (
 // decideFromDurableShare is decideFromShare for a call with a durable limit.
 func (e *Engine) decideFromDurableShare(ctx context.Context, p *part) bool {
 	err := e.options.DurableShare.Do(ctx, p.shared, &p.call, p.results)
-	if errors.Is(err, clustertypes.ErrInDoubt) {
+	if errors.Is(err, cluster.ErrInDoubt) {
 		// The share's own write may count, so the error must not say that nothing has changed.
 		p.err = fmt.Errorf("%w; %w", p.err, err)
 	}
@@ -39,7 +39,7 @@ func (e *Engine) tellShare(p *part) {
 // durable share. It tells the share the owner's answer. If the settlement has failed, it asks the share
 // to store it for later, as it would a check.
 func (e *Engine) shareSettlement(ctx context.Context, s *settlement) {
-	if !clustertypes.Durable(&s.call) || s.call.Conserve || s.part.Inline {
+	if !cluster.Durable(&s.call) || s.call.Conserve || s.part.Inline {
 		return
 	}
 	current, err := e.policies().Policy(s.part.Policy)

@@ -9,20 +9,17 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/route"
+	"github.com/murmurate/murmurate/cluster/share"
+	"github.com/murmurate/murmurate/internal/activity"
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/monitor/activity"
-	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/node/denials"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/guard"
 	"github.com/murmurate/murmurate/internal/node/inlinelist"
-	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
-	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/node/threshold"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter/keyspace"
@@ -51,14 +48,14 @@ type Options struct {
 	// Tokens signs receipts.
 	Tokens token.Signer
 	// View returns the current view of the cluster.
-	View func() *clustertypes.View
+	View func() *cluster.View
 	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
-	Clock *clustertypes.Clock
+	Clock *cluster.Clock
 	// Queue is where checks wait before they start.
 	Queue *overload.Queue
 	// Router sends calls to their owners, and Share decides those that get no answer.
 	Router *route.Router
-	Share  *fallback.Share
+	Share  *share.Share
 	// DurableShare is the Share of durable limits.
 	DurableShare *durableshare.Share
 	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
@@ -68,9 +65,9 @@ type Options struct {
 	// Runner runs the programs of the Redis listener. It may be nil.
 	Runner keyspace.Runner
 	// KeyLayout is for the Redis listener.
-	KeyLayout *keylayout.Tracker
+	KeyLayout *KeyLayout
 	// Spellings says whether the spellings of a key may have separate counts.
-	Spellings *spellings.Tracker
+	Spellings *Spellings
 	// History remembers denials.
 	History *denials.History
 	// Activity and TopKeys count for the dashboards of other members. They are for an Observer that is no CheckObserver.
@@ -82,7 +79,7 @@ type Options struct {
 	Gate *guard.Gate
 
 	Events   *threshold.Publisher
-	Observer Observer
+	Observer policy.Observer
 	Logger   *slog.Logger
 }
 
@@ -93,7 +90,7 @@ type Options struct {
 type Engine struct {
 	options Options
 	// These are the optional interfaces of the Observer. Each is nil if the Observer lacks it.
-	details  DetailObserver
+	details  policy.DetailObserver
 	checks   CheckObserver
 	keys     KeyObserver
 	degraded DegradedObserver
@@ -132,7 +129,7 @@ func New(o Options) *Engine {
 	}
 
 	e.SetAddressBits(policy.AddressBits{})
-	e.details, _ = o.Observer.(DetailObserver)
+	e.details, _ = o.Observer.(policy.DetailObserver)
 	e.checks, _ = o.Observer.(CheckObserver)
 	e.keys, _ = o.Observer.(KeyObserver)
 	e.degraded, _ = o.Observer.(DegradedObserver)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -80,7 +79,7 @@ func (e *Engine) judge(ctx context.Context, err error, c overload.Check) (overlo
 	case errors.Is(err, ErrClosed), cancelled(ctx):
 		return overload.FallBack, 0
 	}
-	c.Owner = clustertypes.OwnerAfter(err)
+	c.Owner = cluster.OwnerAfter(err)
 	c.Stage = overload.OutOfTime
 	c.Priority = max(c.Priority, e.options.Router.Priority(ctx))
 	return overload.Judge(e.options.Queue.Meter().Load(), c)
@@ -197,7 +196,7 @@ func callerGaveUp(ctx context.Context) bool {
 // NotCharged reports whether a call that failed with err has certainly not
 // been charged.
 func NotCharged(err error) bool {
-	if errors.Is(err, clustertypes.ErrMaybeApplied) {
+	if errors.Is(err, cluster.ErrMaybeApplied) {
 		return false // err may also hold the refusal of a later attempt
 	}
 	for _, certain := range []error{

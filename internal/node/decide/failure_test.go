@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/route"
+	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -19,9 +19,9 @@ import (
 func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log
-	view := testkit.Value(clustertypes.AloneView("n1"))
+	view := testkit.Value(cluster.AloneView("n1"))
 	diskless := new(durableshare.Share)
-	e := New(Options{View: func() *clustertypes.View { return view }, DurableShare: diskless, Logger: log.Logger()})
+	e := New(Options{View: func() *cluster.View { return view }, DurableShare: diskless, Logger: log.Logger()})
 	down := errors.New("down")
 	for _, row := range []struct {
 		err  error
@@ -46,8 +46,8 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 
 func TestWhatDecidesAFailedCall(t *testing.T) {
 	t.Parallel()
-	silent := &clustertypes.UnreachableError{Member: "n2", Err: transport.ErrDeadline}
-	late := &clustertypes.LateError{Err: silent}
+	silent := &cluster.UnreachableError{Member: "n2", Err: transport.ErrDeadline}
+	late := &cluster.LateError{Err: silent}
 	for name, row := range map[string]struct {
 		err      error
 		mode     policy.Unreachable
@@ -67,13 +67,13 @@ func TestWhatDecidesAFailedCall(t *testing.T) {
 		"a full owner":              {err: limiter.ErrFull, want: limiter.SourceFailClosed, logged: "owner_full"},
 	} {
 		var log testkit.Log
-		alone := testkit.Value(clustertypes.AloneView("n1"))
-		view := func() *clustertypes.View { return alone }
+		alone := testkit.Value(cluster.AloneView("n1"))
+		view := func() *cluster.View { return alone }
 		queue := overload.NewQueue(overload.QueueOptions{Processors: 1})
 		if row.flooded {
 			queue.Meter().NoteTurn()
 		}
-		share := fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 10}), clustertypes.NewClockFrom(time.Now), view)
+		share := share.NewShare(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 10}), cluster.NewClockFrom(time.Now), view)
 		e := New(Options{Queue: queue, Router: route.New(route.Options{Deadline: row.deadline}), Share: share, View: view, Logger: log.Logger()})
 
 		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
@@ -95,7 +95,7 @@ func TestACallThatABusyOwnerHasDeclined(t *testing.T) {
 	queue.Meter().NotePeerDelay(time.Second)
 	e := New(Options{Queue: queue, Router: route.New(route.Options{})})
 	for conserve, want := range map[bool]overload.Action{false: overload.Refuse, true: overload.FallBack} {
-		p := &part{err: &clustertypes.UnreachableError{Member: "n2", Err: clustertypes.ErrNotKept}}
+		p := &part{err: &cluster.UnreachableError{Member: "n2", Err: cluster.ErrNotKept}}
 		p.call.Conserve = conserve
 		if got, _ := e.judge(t.Context(), p.err, overload.Check{Priority: p.priority()}); got != want {
 			t.Errorf("conserve is %t: got action %d, want %d", conserve, got, want)

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 var errNotCompared = limiter.MaybeApplied(fmt.Errorf("%w: this node has not confirmed that its policies keep the cluster's durable counts",
-	clustertypes.ErrUnreachable))
+	cluster.ErrUnreachable))
 
 // passGate makes the durable calls of c fail unless Options.Gate lets them pass. It comes after the
 // routing, because a check can wait there for the very session by which the node first meets an owner.

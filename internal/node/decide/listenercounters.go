@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/keyspace"
@@ -54,7 +53,7 @@ func (e *Engine) Key(namespace Namespace, key string) limiter.Subject {
 }
 
 // KeyLayout returns what the cluster has agreed about the subjects of Redis keys.
-func (e *Engine) KeyLayout() *keylayout.Tracker { return e.options.KeyLayout }
+func (e *Engine) KeyLayout() *KeyLayout { return e.options.KeyLayout }
 
 // Count runs a listener's commands on their keys' owners. If an owner does not answer in time, this node
 // counts by itself and reconciles later.

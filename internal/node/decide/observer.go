@@ -1,28 +1,9 @@
 package decide
 
 import (
-	"time"
-
-	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// Observer receives the outcomes of checks and settlements; see murmurate.Observer.
-type Observer interface {
-	Decision(policyName, outcome string, source limiter.Source)
-	Denied(policyName, limitName string)
-	UnknownTier(policyName string)
-	QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration)
-	Settlement(outcome string)
-}
-
-// DetailObserver is what an Observer can implement in addition; see murmurate.DetailObserver.
-type DetailObserver interface {
-	CheckDuration(took time.Duration, checks int)
-	NearLimit(policyName string, keyHash uint64)
-	CheckCancelled()
-	SettlementCancelled()
-}
 
 // CheckObserver is an optional interface of an Observer.
 //

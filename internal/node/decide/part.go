@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -157,7 +157,7 @@ func (p *part) allSoft() bool {
 
 // usesDurableShare reports whether p's failure mode is this node's share of a durable limit.
 func (p *part) usesDurableShare() bool {
-	return p.mode == policy.Share && clustertypes.Durable(&p.call)
+	return p.mode == policy.Share && cluster.Durable(&p.call)
 }
 
 // isSharedWithOwners reports whether the durable share has admitted p for good, while owners have

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -247,7 +247,7 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 // settleWithoutOwner settles a part that no owner has charged. A share's charge can be settled
 // by any node if the limit is durable, and otherwise only by the node that made it.
 func (e *Engine) settleWithoutOwner(ctx context.Context, r *receipt.Receipt, s *settlement) error {
-	if s.part.Place == receipt.Share && clustertypes.Durable(&s.call) {
+	if s.part.Place == receipt.Share && cluster.Durable(&s.call) {
 		return e.options.DurableShare.Settle(ctx, e.options.Router, &s.call, s.results, r.Node == e.options.Name)
 	}
 	if s.part.Place == receipt.Share && r.Node == e.options.Name {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/spellings"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -84,8 +83,8 @@ func (e *Engine) needsUnion(c *check, r *policy.Request) bool {
 // union is a key whose other spellings may have counts.
 type union struct {
 	applied policy.Applied
-	key     spellings.Key
-	mark    spellings.Mark
+	key     SpellingKey
+	mark    SpellingMark
 }
 
 // dueUnion reports whether the node has yet to look at the other spellings of a's key. written and attributes are
@@ -95,7 +94,7 @@ func (e *Engine) dueUnion(a *policy.Applied, written string, attributes policy.A
 	if len(p.Key) == 0 || a.Blocked || a.Exempt || a.Unlimited || !e.mayHaveSeparateCounts(p) {
 		return u, false
 	}
-	u.key = spellings.Key{Policy: p.Name, Counted: a.Key, Written: written}
+	u.key = SpellingKey{Policy: p.Name, Counted: a.Key, Written: written}
 	if attributes != nil && strings.HasPrefix(a.Key, string(policy.KeyIP)+"=") {
 		u.key.Address = attributes.Addr()
 	}

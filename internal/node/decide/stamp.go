@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/receipt"
@@ -16,7 +16,7 @@ import (
 // stampCheck gives p's call a stamp if it has a durable limit. The stamp holds what the owner's ledger needs
 // besides the limits; the router adds the ticket. draft is the check's unsigned receipt, or nil.
 func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) {
-	if !clustertypes.Durable(&p.call) {
+	if !cluster.Durable(&p.call) {
 		return
 	}
 	p.stamp = limiter.Stamp{FailsClosed: p.mode == policy.Deny}
@@ -86,7 +86,7 @@ func storedKey(p *part) string {
 
 // stampSettlement stamps s's call if it has a durable limit. s settles a part of r.
 func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
-	if !clustertypes.Durable(&s.call) {
+	if !cluster.Durable(&s.call) {
 		return
 	}
 	s.stamp = limiter.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -229,7 +229,7 @@ func emptyCounters(set *policy.Set, t *policy.Target, notFound bool) policy.Coun
 
 // errOnlyShareReset is the error of a reset that a share has decided. Shares report their usage to the
 // owner, but not their resets, so the key's real count stays.
-var errOnlyShareReset = fmt.Errorf("%w: the key's count is with members that are down or cut off", clustertypes.ErrUnreachable)
+var errOnlyShareReset = fmt.Errorf("%w: the key's count is with members that are down or cut off", cluster.ErrUnreachable)
 
 // reset clears all counters of the lookups, and returns the decision that is closest to
 // denying afterwards. A request's former key goes first: while that has a quota in use,

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -20,12 +20,12 @@ type Request struct{ claims []claim }
 
 // claim is a charge that the share has admitted in place of a call to the owner.
 type claim struct {
-	*share.Claim
+	*offline.Claim
 	attempt *limiter.Call
 }
 
 // Do decides a call that has a durable limit, and fills results. It charges nothing if it returns an
-// error, unless that is [clustertypes.ErrInDoubt] and the node crashes before its next write.
+// error, unless that is [cluster.ErrInDoubt] and the node crashes before its next write.
 //
 // r is nil if the call is a whole request. A call that ends a hold must come with the hold's results.
 func (s *Share) Do(ctx context.Context, r *Request, call *limiter.Call, results []limiter.Result) error {
@@ -57,7 +57,7 @@ func (s *Share) check(ctx context.Context, r *Request, p *parts) error {
 	if err := s.doRest(p, limiter.Peek); err != nil {
 		return err
 	}
-	admitted, err := s.decide(&p.durable, share.Check{Copy: copied})
+	admitted, err := s.decide(&p.durable, offline.Check{Copy: copied})
 	if err != nil || !p.durable.admitted() {
 		return err
 	}
@@ -118,17 +118,17 @@ func (s *Share) End(ctx context.Context, r *Request, admitted bool) {
 		s.cancel(ctx, claims...)
 		return
 	}
-	s.step(func(m *share.Machine, _ limiter.Instant) {
+	s.step(func(m *offline.Machine, _ limiter.Instant) {
 		for _, c := range claims {
 			m.Admit(c.Claim)
 		}
 	})
-	clustertypes.Signal(s.wake)
+	cluster.Signal(s.wake)
 }
 
 // keep stores claims in one write.
 func (s *Share) keep(ctx context.Context, claims []claim) error {
-	s.step(func(m *share.Machine, now limiter.Instant) {
+	s.step(func(m *offline.Machine, now limiter.Instant) {
 		for _, c := range claims {
 			m.Keep(now, c.Claim, c.attempt)
 		}
@@ -149,7 +149,7 @@ func (c claim) hasHardLimit() bool {
 // cancel undoes claims, and waits until a crash cannot bring them back.
 func (s *Share) cancel(ctx context.Context, claims ...claim) {
 	kept := false
-	s.step(func(m *share.Machine, _ limiter.Instant) {
+	s.step(func(m *offline.Machine, _ limiter.Instant) {
 		for _, c := range claims {
 			kept = kept || c.Kept()
 			m.Cancel(c.Claim)
@@ -161,12 +161,12 @@ func (s *Share) cancel(ctx context.Context, claims ...claim) {
 }
 
 // decide completes c, and has the machine decide p.
-func (s *Share) decide(p *part, c share.Check) (admitted *share.Claim, err error) {
+func (s *Share) decide(p *part, c offline.Check) (admitted *offline.Claim, err error) {
 	c.Call = &p.call
 	c.Paused = s.o.Rest.Paused(p.call.Subject)
 	c.Denials = s.o.Rest.Denials(&p.call, c.Copy)
 	c.Nodes = s.o.View().Shares()
-	s.step(func(m *share.Machine, now limiter.Instant) { admitted, err = m.Check(now, c, p.results) })
+	s.step(func(m *offline.Machine, now limiter.Instant) { admitted, err = m.Check(now, c, p.results) })
 	return admitted, err
 }
 
@@ -174,7 +174,7 @@ func (s *Share) decide(p *part, c share.Check) (admitted *share.Claim, err error
 func (s *Share) fillAdmitted(p *part, copied []limiter.Result, repeated bool) {
 	peek := *p
 	peek.call.Op = limiter.Peek
-	_, _ = s.decide(&peek, share.Check{Copy: copied}) // a peek cannot fail
+	_, _ = s.decide(&peek, offline.Check{Copy: copied}) // a peek cannot fail
 	p.admit(repeated)
 }
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/timing"
 )
 
-// Store keeps records across restarts, as journal.Records does.
+// Store keeps records across restarts, as store.Records does.
 type Store interface {
 	All() (map[string][]byte, error)
 	// Put writes all records or none. A nil value deletes a record.
@@ -28,7 +28,7 @@ func (s *Share) Sync(ctx context.Context) error {
 	w := s.startWriteLocked()
 	s.mu.Unlock()
 	if err := w.wait(ctx, timing.Deadline); err != nil {
-		return fmt.Errorf("%w: this node cannot store its share: %w", clustertypes.ErrInDoubt, err)
+		return fmt.Errorf("%w: this node cannot store its share: %w", cluster.ErrInDoubt, err)
 	}
 	return nil
 }
@@ -82,6 +82,6 @@ func (s *Share) writeNext() {
 	if s.next != nil {
 		go s.writeNext()
 	} else if w.err != nil {
-		clustertypes.Signal(s.wake) // the next pass tries again
+		cluster.Signal(s.wake) // the next pass tries again
 	}
 }

@@ -1,4 +1,4 @@
-// Package durableshare runs a node's [share.Machine]. It adds the lock, the clock, the disk and the network.
+// Package durableshare runs a node's [offline.Machine]. It adds the lock, the clock, the disk and the network.
 //
 // [Share.Do] decides a check of a policy with on_unreachable: share while its owner cannot. It asks the
 // copies that the node reaches what the key has left, and stores the check before it answers. The

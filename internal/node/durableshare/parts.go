@@ -3,8 +3,8 @@ package durableshare
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -95,7 +95,7 @@ func (p *parts) repeatRest() bool {
 	return repeated
 }
 
-func (p *part) admitted() bool { return !slices.ContainsFunc(p.results, clustertypes.Denied) }
+func (p *part) admitted() bool { return !slices.ContainsFunc(p.results, cluster.Denied) }
 
 func (p *part) admit(repeated bool) {
 	for i := range p.results {

@@ -3,38 +3,38 @@ package durableshare
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/reconcile"
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Wake implements [reconcile.Source].
+// Wake implements [share.Source].
 func (s *Share) Wake() <-chan struct{} { return s.wake }
 
-// Pass implements [reconcile.Source].
-func (s *Share) Pass(ctx context.Context, to reconcile.Sender) {
+// Pass implements [share.Source].
+func (s *Share) Pass(ctx context.Context, to share.Sender) {
 	for progress := true; progress && ctx.Err() == nil; {
 		batch, w := s.nextBatch()
-		if len(batch.Jobs) == 0 && w != nil && w.wait(ctx, reconcile.Interval) == nil {
+		if len(batch.Jobs) == 0 && w != nil && w.wait(ctx, share.DeliveryInterval) == nil {
 			batch, _ = s.nextBatch() // the checks whose numbers have just been stored
 		}
 		if len(batch.Jobs) == 0 {
 			break
 		}
-		reconcile.Send(ctx, to, batch.Jobs)
-		s.step(func(m *share.Machine, now limiter.Instant) { progress = m.Answered(now, batch) > 0 })
+		share.Send(ctx, to, batch.Jobs)
+		s.step(func(m *offline.Machine, now limiter.Instant) { progress = m.Answered(now, batch) > 0 })
 		if progress {
 			s.logDroppedVoids()
 		}
 	}
 	if s.Pending() > 0 {
-		clustertypes.Signal(s.wake)
+		cluster.Signal(s.wake)
 	}
 }
 
 // nextBatch returns the calls to send, and the write that the following ones wait for, if any.
-func (s *Share) nextBatch() (*share.Batch, *write) {
+func (s *Share) nextBatch() (*offline.Batch, *write) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	batch := s.machine.Next(s.o.Clock.Now())
@@ -51,5 +51,5 @@ func (s *Share) logDroppedVoids() {
 	}
 }
 
-// ownerOf implements share.Options.Owner.
+// ownerOf implements offline.Options.Owner.
 func (s *Share) ownerOf(call *limiter.Call) string { return s.o.Owner.Decider(s.o.View(), call) }

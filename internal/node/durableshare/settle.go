@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/route"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -48,16 +48,16 @@ func (s *Share) hasReceipt(call *limiter.Call) bool {
 // Postpone stores a settlement for its owner, and fills results. cause is the error of the attempt at
 // the owner, if one was made. Postpone returns it if the settlement cannot be stored instead.
 func (s *Share) Postpone(ctx context.Context, call *limiter.Call, results []limiter.Result, cause error) (err error) {
-	canWait := s.decides() && errors.Is(cause, clustertypes.ErrUnreachable)
+	canWait := s.decides() && errors.Is(cause, cluster.ErrUnreachable)
 	if cause != nil && !canWait {
 		return cause
 	}
 	var repeated bool
-	s.step(func(m *share.Machine, now limiter.Instant) { repeated, err = m.Settle(now, call) })
+	s.step(func(m *offline.Machine, now limiter.Instant) { repeated, err = m.Settle(now, call) })
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	clustertypes.Signal(s.wake)
+	cluster.Signal(s.wake)
 	if err := s.Sync(ctx); err != nil {
 		return limiter.MaybeApplied(err) // it is still sent from memory
 	}

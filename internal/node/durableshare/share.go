@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/cluster/route"
+	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -22,13 +22,13 @@ type Options struct {
 	// Store is nil on a node without a data directory.
 	Store Store
 	Alone bool
-	Clock *clustertypes.Clock
-	View  func() *clustertypes.View
+	Clock *cluster.Clock
+	View  func() *cluster.View
 	// Owner has this node's copies, and Router reaches those of other nodes.
-	Owner  *driver.Owner
+	Owner  *replication.Owner
 	Router *route.Router
 	// Rest decides a call's non-durable limits.
-	Rest   *fallback.Share
+	Rest   *share.Share
 	Logger *slog.Logger
 }
 
@@ -39,7 +39,7 @@ type Share struct {
 	wake chan struct{}
 
 	mu      sync.Mutex
-	machine *share.Machine
+	machine *offline.Machine
 	// writing is the write in progress, and next the one that follows it. Either may be nil.
 	writing, next *write
 	// droppedVoids counts the voids that had no room and are not logged yet.
@@ -56,17 +56,17 @@ func Open(o Options) (s *Share, err error) {
 		}
 	}
 	s = &Share{o: o, wake: make(chan struct{}, 1)}
-	options := share.Options{
+	options := offline.Options{
 		Partitions: ring.Partitions,
 		Sender:     token.RandomID[limiter.HoldID]().Hi,
 		Owner:      s.ownerOf,
 	}
-	s.machine, err = share.Open(o.Clock.Now(), options, records)
+	s.machine, err = offline.Open(o.Clock.Now(), options, records)
 	if err != nil {
 		return nil, err
 	}
 	if len(records) > 0 {
-		clustertypes.Signal(s.wake)
+		cluster.Signal(s.wake)
 	}
 	return s, nil
 }
@@ -75,7 +75,7 @@ func Open(o Options) (s *Share, err error) {
 func (s *Share) decides() bool { return s.o.Store != nil && !s.o.Alone }
 
 // step runs do with the machine locked.
-func (s *Share) step(do func(m *share.Machine, now limiter.Instant)) {
+func (s *Share) step(do func(m *offline.Machine, now limiter.Instant)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	do(s.machine, s.o.Clock.Now())
@@ -88,22 +88,22 @@ func (s *Share) Pending() int {
 	return s.machine.Pending()
 }
 
-// OldestPending is [share.Machine.OldestPending].
+// OldestPending is [offline.Machine.OldestPending].
 func (s *Share) OldestPending() (checkedAt int64) {
-	s.step(func(m *share.Machine, now limiter.Instant) { checkedAt = m.OldestPending(now) })
+	s.step(func(m *offline.Machine, now limiter.Instant) { checkedAt = m.OldestPending(now) })
 	return checkedAt
 }
 
 // Void has the owner take back a check, if it has charged it. call is a Refund with the check's
 // ticket. Void does not wait for the disk or the owner.
 func (s *Share) Void(call *limiter.Call) {
-	s.step(func(m *share.Machine, now limiter.Instant) {
+	s.step(func(m *offline.Machine, now limiter.Instant) {
 		if m.Void(now, call) != nil {
 			s.droppedVoids++
 		}
 		s.startWriteLocked()
 	})
-	clustertypes.Signal(s.wake)
+	cluster.Signal(s.wake)
 }
 
 // Heard notes an owner's answer to a call, for a later outage. If the call repeats a check to which
@@ -112,7 +112,7 @@ func (s *Share) Heard(call *limiter.Call, results []limiter.Result) {
 	if !s.decides() || !results[0].Source.Whole() {
 		return
 	}
-	s.step(func(m *share.Machine, now limiter.Instant) {
+	s.step(func(m *offline.Machine, now limiter.Instant) {
 		m.Heard(now, call, results)
 		if !results[0].Repeated || call.Receipt == (limiter.ReceiptID{}) {
 			return

@@ -9,19 +9,18 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/replication"
+	"github.com/murmurate/murmurate/cluster/route"
+	"github.com/murmurate/murmurate/cluster/share"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/journal"
+	"github.com/murmurate/murmurate/internal/testkit/clustertest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 type failingStore struct {
-	*journal.Records
+	*store.Records
 	failing atomic.Bool
 }
 
@@ -34,26 +33,26 @@ func (s *failingStore) Put(records map[string][]byte) error {
 
 // ownerless returns the options of a share whose owner decides no durable call.
 func ownerless(t *testing.T) (Options, *failingStore) {
-	j, err := journal.Open(t.TempDir(), nil)
+	j, err := store.Open(t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = j.Close() })
-	alone, err := clustertypes.AloneView("n1")
+	alone, err := cluster.AloneView("n1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := &failingStore{Records: j.Bucket(journal.Share)}
-	o := Options{Store: store, Clock: clustertypes.NewClockFrom(time.Now), View: func() *clustertypes.View { return alone }}
+	store := &failingStore{Records: j.Bucket(store.Share)}
+	o := Options{Store: store, Clock: cluster.NewClockFrom(time.Now), View: func() *cluster.View { return alone }}
 	table := limiter.NewNodeTable(limiter.TableOptions{})
 	books, err := ledger.Start(ledger.Options{Table: table, Alone: true}, nil, o.Clock)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(books.Close)
-	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: table, Clock: o.Clock, Ledger: books})
+	o.Owner = replication.NewOwner(replication.OwnerOptions{Table: table, Clock: o.Clock, Ledger: books})
 	o.Router = route.New(route.Options{View: o.View, Local: o.Owner, Locator: o.Owner, Clock: o.Clock})
-	o.Rest = fallback.NewShare(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
+	o.Rest = share.NewShare(limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
 	return o, store
 }
 

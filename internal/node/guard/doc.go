@@ -6,7 +6,7 @@
 // deployments of the other owners, because a node with an empty directory has no record. If some keys
 // would get a new counter, it asks all owners whether the old one has usage. An owner that does not
 // answer may have some, so a reload is refused, and a start decides nothing until it answers.
-// [Guard.Adopt] then records the deployment, with a [configdiff.History] of those before it.
+// [Guard.Adopt] then records the deployment, with a [diff.History] of those before it.
 //
 // Owners need not have the policies whose counts they keep, and the members that have them may have no
 // disk. So each node reports its deployment to the owners, which remember it (reports.go).

@@ -7,18 +7,18 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/internal/store"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // Options are the parts of a node that a Guard uses. All are required.
 type Options struct {
-	Data   *datadir.Dir
+	Data   *store.Dir
 	Ledger *ledger.Runner
 	Calls  *peercall.Exchange
 	Logger *slog.Logger
@@ -65,19 +65,19 @@ type Guard struct {
 // record is what a node stores, and what it answers to members.
 type record struct {
 	// Own is the deployment in force. Until the node has started, it is that of its last run.
-	Own *configdiff.Deployment `json:"own"`
+	Own *diff.Deployment `json:"own"`
 	// Reports are the latest that members have made about each policy.
 	Reports []report `json:"reports,omitempty"`
 }
 
 // Open returns the guard of a node that is about to start with the given counters and settings. It
 // registers its services.
-func Open(o Options, counters []configdiff.Counter, settings []configdiff.Setting) (*Guard, error) {
+func Open(o Options, counters []diff.Counter, settings []diff.Setting) (*Guard, error) {
 	stored, err := o.Data.LoadLimits(counters)
 	if err != nil {
 		return nil, err
 	}
-	first := configdiff.Propose(counters, settings, settings)
+	first := diff.Propose(counters, settings, settings)
 	g := &Guard{options: o, wake: make(chan struct{}, 1), record: recordFrom(stored, first.Deployment())}
 	g.gate.guard = g
 	if o.Data.Stored() > 0 {
@@ -89,40 +89,40 @@ func Open(o Options, counters []configdiff.Counter, settings []configdiff.Settin
 }
 
 // recordFrom decodes what a directory has stored. first is the deployment that the node starts with.
-func recordFrom(stored datadir.Limits, first *configdiff.Deployment) record {
+func recordFrom(stored store.Limits, first *diff.Deployment) record {
 	var r record
 	if json.Unmarshal(stored.History, &r) == nil && r.Own != nil {
 		r.Own.Counters = stored.InForce
 		return r
 	}
 	if len(stored.InForce) == 0 && len(stored.Orphans) == 0 {
-		return record{Own: &configdiff.Deployment{Unchecked: true}}
+		return record{Own: &diff.Deployment{Unchecked: true}}
 	}
 
 	// Release 0.7 stored neither the settings nor the other limits, so those are taken to be unchanged.
-	own := configdiff.Deployment{Counters: stored.InForce, InMemory: first.InMemory, Settings: first.Settings}
+	own := diff.Deployment{Counters: stored.InForce, InMemory: first.InMemory, Settings: first.Settings}
 	if len(stored.Orphans) > 0 {
 		before := own
 		before.Counters = beforeOrphaning(stored)
-		own.History = configdiff.History{{Deployment: before}}
+		own.History = diff.History{{Deployment: before}}
 	}
 	return record{Own: &own}
 }
 
 // beforeOrphaning returns the orphans, and the limits in force that have not taken the place of any.
-func beforeOrphaning(stored datadir.Limits) []configdiff.Counter {
-	takesPlace := func(c, orphan configdiff.Counter) bool {
+func beforeOrphaning(stored store.Limits) []diff.Counter {
+	takesPlace := func(c, orphan diff.Counter) bool {
 		return orphan.Policy == c.Policy && (orphan.Name == c.Name || orphan.Kind == c.Kind)
 	}
-	var counters []configdiff.Counter
+	var counters []diff.Counter
 	for _, o := range stored.Orphans {
-		o.Removed = !slices.ContainsFunc(stored.InForce, func(c configdiff.Counter) bool { return takesPlace(c, o) })
+		o.Removed = !slices.ContainsFunc(stored.InForce, func(c diff.Counter) bool { return takesPlace(c, o) })
 		o.Protected = false // no deploy could lift the protection
 		counters = append(counters, o)
 	}
 	for _, c := range stored.InForce {
-		replaces := func(o configdiff.Counter) bool { return takesPlace(c, o) }
-		hasOrphans := func(o configdiff.Counter) bool { return o.Policy == c.Policy }
+		replaces := func(o diff.Counter) bool { return takesPlace(c, o) }
+		hasOrphans := func(o diff.Counter) bool { return o.Policy == c.Policy }
 		if slices.ContainsFunc(stored.Orphans, hasOrphans) && !slices.ContainsFunc(stored.Orphans, replaces) {
 			counters = append(counters, c)
 		}
@@ -190,10 +190,10 @@ func (g *Guard) saveLocked() {
 }
 
 // Wake tells Watch that the members may have changed. It does not block.
-func (g *Guard) Wake() { clustertypes.Signal(g.wake) }
+func (g *Guard) Wake() { cluster.Signal(g.wake) }
 
 // logLosses logs what an accepted proposal does to the durable counts of before.
-func logLosses(log *slog.Logger, p *configdiff.Proposal, before *configdiff.Deployment) {
+func logLosses(log *slog.Logger, p *diff.Proposal, before *diff.Deployment) {
 	for _, l := range p.Losses(before) {
 		switch {
 		case l.InMemory:

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/configdiff"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 )
 
@@ -54,7 +54,7 @@ func (g *Guard) callRecord(ctx context.Context, member string, request []byte) (
 func (g *Guard) recordFromPolicies(ctx context.Context, member string) (record, error) {
 	set, err := g.options.PoliciesOf(ctx, member)
 	if err == nil {
-		p := configdiff.Propose(Counters(set), nil, nil)
+		p := diff.Propose(Counters(set), nil, nil)
 		return record{Own: p.Deployment()}, nil
 	}
 	if errors.Is(err, peercall.ErrUnreachable) {
@@ -62,13 +62,13 @@ func (g *Guard) recordFromPolicies(ctx context.Context, member string) (record, 
 	}
 
 	// It does not send policies with keys in a cluster without a secret, however often it is asked.
-	return record{Own: &configdiff.Deployment{Unchecked: true}}, nil
+	return record{Own: &diff.Deployment{Unchecked: true}}, nil
 }
 
 // survey is what the owners have answered.
 type survey struct {
 	// deployments are the owners' own, and those that members have reported to them or to this node.
-	deployments []*configdiff.Deployment
+	deployments []*diff.Deployment
 	answers     int
 	// complete is set if the silent owners can add nothing.
 	complete bool
@@ -90,7 +90,7 @@ func (g *Guard) askOwners(ctx context.Context, own *record, thorough bool) surve
 		return anySpeaksForCluster(answers) || (!thorough && len(answers) > 0)
 	})
 
-	var all []*configdiff.Deployment
+	var all []*diff.Deployment
 	reports := slices.Clone(own.Reports)
 	for _, name := range slices.Sorted(maps.Keys(answers)) {
 		all = append(all, answers[name].Own)
@@ -104,7 +104,7 @@ func (g *Guard) askOwners(ctx context.Context, own *record, thorough bool) surve
 }
 
 // askClients returns the deployments of the members in the client role that answer.
-func (g *Guard) askClients(ctx context.Context) (all []*configdiff.Deployment) {
+func (g *Guard) askClients(ctx context.Context) (all []*diff.Deployment) {
 	answers := askEach(g.options.Clients(), func(member string) (record, error) { return g.callRecord(ctx, member, nil) })
 	for _, name := range slices.Sorted(maps.Keys(answers)) {
 		all = append(all, answers[name].Own)

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 )
 
 // maxReports bounds the reports that a node keeps. A cluster has about one for each service with quotas of its own.
@@ -13,7 +13,7 @@ const maxReports = 64
 // report is a member's deployment, as it tells it to the owners. They keep it after the member has gone,
 // because the next member of that service may be the only one, and have no data directory.
 type report struct {
-	configdiff.Deployment
+	diff.Deployment
 	// Since is when the member began to run it, in Unix ns.
 	Since int64 `json:"since"`
 	// Replaced names the policies of the deployment that the member had before.
@@ -48,7 +48,7 @@ func latestReports(reports []report) (latest []report) {
 	superseded := make(map[string]bool)
 	hasRemovals := make(map[string]bool) // they supersede no counters: another service may have taken the policy over
 	for _, r := range slices.SortedStableFunc(slices.Values(reports), newestFirst) {
-		r.Counters = slices.DeleteFunc(slices.Clone(r.Counters), func(c configdiff.Counter) bool { return superseded[c.Policy] })
+		r.Counters = slices.DeleteFunc(slices.Clone(r.Counters), func(c diff.Counter) bool { return superseded[c.Policy] })
 		r.History = r.History.WithoutRemovals(superseded).WithoutRemovals(hasRemovals)
 		for _, name := range slices.Concat(r.Policies(), r.Replaced) {
 			superseded[name] = true

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peerpolicies"
 	"github.com/murmurate/murmurate/policy"
@@ -16,11 +16,11 @@ import (
 // Review is the judgment of a proposal.
 type Review struct {
 	// Losses are those that forbid the proposal, and those that would but are meant or are an undo.
-	Losses []configdiff.Loss
+	Losses []diff.Loss
 
-	proposal configdiff.Proposal
+	proposal diff.Proposal
 	// next is what the node records if it accepts the proposal.
-	next *configdiff.Deployment
+	next *diff.Deployment
 	// replaced names the policies with durable counters that the proposal changes or removes.
 	replaced []string
 	// since is when the review was made, in Unix ns.
@@ -32,13 +32,13 @@ type Review struct {
 }
 
 // Refusal returns nil if the node may run the proposal.
-func (r *Review) Refusal() error { return configdiff.Refusal(r.Losses) }
+func (r *Review) Refusal() error { return diff.Refusal(r.Losses) }
 
 // CheckStart returns the refusal that follows from the node's own directory. A node calls it before it
 // consumes its saved counters and joins, so that a deploy which fails again and again disturbs nobody.
-func (g *Guard) CheckStart(p configdiff.Proposal) error {
+func (g *Guard) CheckStart(p diff.Proposal) error {
 	stored := g.stored()
-	if err := configdiff.Refusal(p.Protected(stored.Own)); err != nil {
+	if err := diff.Refusal(p.Protected(stored.Own)); err != nil {
 		return fmt.Errorf("%w; if this node was down during that deploy, start it once with that policy, "+
 			"or, if the other nodes are running with the change, with an empty data directory", err)
 	}
@@ -48,12 +48,12 @@ func (g *Guard) CheckStart(p configdiff.Proposal) error {
 		return nil // Review tells the counters that a reset has cleared from the others
 	}
 	used := g.ownUsage(policiesOf(renewals), overrideindex.Reset{}.Scope)
-	return configdiff.Refusal(configdiff.Verdict(renewals, used.has))
+	return diff.Refusal(diff.Verdict(renewals, used.has))
 }
 
 // withoutPossibleUndos leaves out the renewals that the usage of any owner can allow.
-func withoutPossibleUndos(renewals []configdiff.Renewal) []configdiff.Renewal {
-	return slices.DeleteFunc(slices.Clone(renewals), func(r configdiff.Renewal) bool { return r.MayUndo })
+func withoutPossibleUndos(renewals []diff.Renewal) []diff.Renewal {
+	return slices.DeleteFunc(slices.Clone(renewals), func(r diff.Renewal) bool { return r.MayUndo })
 }
 
 // Start judges the proposal with which the node has joined, and adopts it or returns the refusal.
@@ -61,7 +61,7 @@ func withoutPossibleUndos(renewals []configdiff.Renewal) []configdiff.Renewal {
 // When all nodes start again, the first cannot ask the others whether a limit is in use, and they may not
 // start until it has. So if only silent owners stand in its way, the node goes on, but decides no check
 // until [Guard.Watch] has their answers.
-func (g *Guard) Start(ctx context.Context, p configdiff.Proposal) error {
+func (g *Guard) Start(ctx context.Context, p diff.Proposal) error {
 	r := g.Review(ctx, p)
 	refusal := r.Refusal()
 	if refusal == nil {
@@ -81,7 +81,7 @@ func (g *Guard) Start(ctx context.Context, p configdiff.Proposal) error {
 }
 
 // Review judges a proposal, and changes nothing. If members are silent, it can take a few seconds.
-func (g *Guard) Review(ctx context.Context, p configdiff.Proposal) *Review {
+func (g *Guard) Review(ctx context.Context, p diff.Proposal) *Review {
 	stored := g.stored()
 	own := stored.Own
 	r := &Review{proposal: p, next: p.Deployment(), since: time.Now().UnixNano()}
@@ -90,7 +90,7 @@ func (g *Guard) Review(ctx context.Context, p configdiff.Proposal) *Review {
 		return r
 	}
 
-	var others []*configdiff.Deployment
+	var others []*diff.Deployment
 	switch {
 	case !own.Unchecked && !p.DiffersFrom(own):
 		// The members have nothing to add about counters that the node has had before.
@@ -104,7 +104,7 @@ func (g *Guard) Review(ctx context.Context, p configdiff.Proposal) *Review {
 	}
 
 	renewals := p.Renewals(own, others)
-	if slices.ContainsFunc(renewals, func(l configdiff.Renewal) bool { return l.From != own }) {
+	if slices.ContainsFunc(renewals, func(l diff.Renewal) bool { return l.From != own }) {
 		// The proposal may be what a service in the client role already runs.
 		others = append(others, g.askClients(ctx)...)
 		renewals = p.Renewals(own, others)
@@ -115,20 +115,20 @@ func (g *Guard) Review(ctx context.Context, p configdiff.Proposal) *Review {
 }
 
 // mayRenew reports whether d could give new counters to the durable limits of other members.
-func (g *Guard) mayRenew(d *configdiff.Deployment) bool {
+func (g *Guard) mayRenew(d *diff.Deployment) bool {
 	return len(d.Counters) > 0 || (len(d.InMemory) > 0 && g.options.PoliciesDiffer())
 }
 
 // judge sets r.Losses.
-func (g *Guard) judge(ctx context.Context, r *Review, renewals []configdiff.Renewal) {
+func (g *Guard) judge(ctx context.Context, r *Review, renewals []diff.Renewal) {
 	used, unsure := g.askUsage(ctx, renewals)
 	used.findUndos(renewals)
-	r.Losses = configdiff.Verdict(renewals, used.has)
-	isRefusedAnyway := configdiff.Refusal(configdiff.Verdict(withoutPossibleUndos(renewals), used.has)) != nil
+	r.Losses = diff.Verdict(renewals, used.has)
+	isRefusedAnyway := diff.Refusal(diff.Verdict(withoutPossibleUndos(renewals), used.has)) != nil
 	if isRefusedAnyway || unsure.reason == "" {
 		return
 	}
-	r.Losses = configdiff.Verdict(renewals, func(l *configdiff.Renewal) bool {
+	r.Losses = diff.Verdict(renewals, func(l *diff.Renewal) bool {
 		if len(l.StartOver) > 0 {
 			l.Problem += " (the limit counts as in use, because " + unsure.reason + ")"
 		}
@@ -138,7 +138,7 @@ func (g *Guard) judge(ctx context.Context, r *Review, renewals []configdiff.Rene
 }
 
 // follow gives r.next its History.
-func (r *Review) follow(own *configdiff.Deployment, others []*configdiff.Deployment, renewals []configdiff.Renewal) {
+func (r *Review) follow(own *diff.Deployment, others []*diff.Deployment, renewals []diff.Renewal) {
 	before := own
 	if isBlank := len(own.History) == 0 && (len(own.Counters) == 0 || own.SameAs(r.next)); isBlank && len(r.next.Counters) > 0 {
 		before = cmp.Or(r.continued(others, renewals), own)
@@ -150,7 +150,7 @@ func (r *Review) follow(own *configdiff.Deployment, others []*configdiff.Deploym
 }
 
 // continued returns the deployment whose history a node without one takes, or nil.
-func (r *Review) continued(others []*configdiff.Deployment, renewals []configdiff.Renewal) *configdiff.Deployment {
+func (r *Review) continued(others []*diff.Deployment, renewals []diff.Renewal) *diff.Deployment {
 	if i := slices.IndexFunc(others, r.next.SameAs); i >= 0 {
 		return others[i]
 	}
@@ -170,9 +170,9 @@ func (r *Review) continued(others []*configdiff.Deployment, renewals []configdif
 
 // Counters returns the counters of set. The built-in policy has none, because it stands for no policies:
 // it does not take the place of a configured one with its name.
-func Counters(set *policy.Set) []configdiff.Counter {
+func Counters(set *policy.Set) []diff.Counter {
 	if peerpolicies.Announced(set) == 0 {
 		return nil
 	}
-	return configdiff.Counters(set)
+	return diff.Counters(set)
 }

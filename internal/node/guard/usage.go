@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -26,13 +26,13 @@ type usage map[string][]uint64
 
 const unknownPolicy = ""
 
-func (u usage) has(r *configdiff.Renewal) bool {
+func (u usage) has(r *diff.Renewal) bool {
 	return slices.ContainsFunc(u[r.Policy], r.Concerns) || slices.Contains(u[unknownPolicy], r.Counter.Tag)
 }
 
 // findUndos marks the renewals that return to a counter with usage.
-func (u usage) findUndos(renewals []configdiff.Renewal) {
-	isUsed := func(c *configdiff.Counter) bool {
+func (u usage) findUndos(renewals []diff.Renewal) {
+	isUsed := func(c *diff.Counter) bool {
 		return slices.Contains(u[c.Policy], c.Tag) || slices.Contains(u[unknownPolicy], c.Tag)
 	}
 	for i := range renewals {
@@ -40,7 +40,7 @@ func (u usage) findUndos(renewals []configdiff.Renewal) {
 	}
 }
 
-func policiesOf(renewals []configdiff.Renewal) (names []string) {
+func policiesOf(renewals []diff.Renewal) (names []string) {
 	for i := range renewals {
 		names = append(names, renewals[i].Policies()...)
 	}
@@ -99,8 +99,8 @@ type doubt struct {
 }
 
 // askUsage returns the usage in the cluster, as far as it decides about renewals.
-func (g *Guard) askUsage(ctx context.Context, renewals []configdiff.Renewal) (usage, doubt) {
-	open := slices.DeleteFunc(slices.Clone(renewals), func(r configdiff.Renewal) bool { return len(r.StartOver) == 0 })
+func (g *Guard) askUsage(ctx context.Context, renewals []diff.Renewal) (usage, doubt) {
+	open := slices.DeleteFunc(slices.Clone(renewals), func(r diff.Renewal) bool { return len(r.StartOver) == 0 })
 	if len(open) == 0 {
 		return nil, doubt{}
 	}
@@ -118,7 +118,7 @@ func (g *Guard) askUsage(ctx context.Context, renewals []configdiff.Renewal) (us
 	isDecided := func(answers map[string]usageAnswer) bool {
 		all := withAnswers(answers)
 		all.findUndos(open)
-		return !slices.ContainsFunc(open, func(r configdiff.Renewal) bool { return r.MayUndo || (!r.Undo && !all.has(&r)) })
+		return !slices.ContainsFunc(open, func(r diff.Renewal) bool { return r.MayUndo || (!r.Undo && !all.has(&r)) })
 	}
 	if isDecided(nil) {
 		return own, doubt{}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 )
 
@@ -90,7 +90,7 @@ func (g *Guard) compareLate(ctx context.Context) (done bool, refusal error) {
 		g.gate.refuseLocked()
 
 		// Otherwise the next start would take the refused deployment for the node's history.
-		g.record.Own = &configdiff.Deployment{Unchecked: true}
+		g.record.Own = &diff.Deployment{Unchecked: true}
 		g.saveLocked()
 		return true, refusal
 	}

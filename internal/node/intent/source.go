@@ -3,22 +3,22 @@ package intent
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // batchSize is the number of intents that are completed together. Most need one or two calls.
-const batchSize = reconcile.BatchSize / 2
+const batchSize = share.BatchSize / 2
 
-// Source is the [reconcile.Source] that completes the intents in a node's ledger.
+// Source is the [share.Source] that completes the intents in a node's ledger.
 type Source struct{ Ledger *ledger.Runner }
 
-// Wake implements [reconcile.Source].
+// Wake implements [share.Source].
 func (s Source) Wake() <-chan struct{} { return s.Ledger.HasIntents() }
 
-// Pass implements [reconcile.Source].
-func (s Source) Pass(ctx context.Context, to reconcile.Sender) {
+// Pass implements [share.Source].
+func (s Source) Pass(ctx context.Context, to share.Sender) {
 	for ctx.Err() == nil {
 		completions := s.takeDue()
 		finish(ctx, to, completions)
@@ -49,7 +49,7 @@ func (s Source) takeDue() (completions []*Completion) {
 }
 
 // finish runs completions to their end, with one batch of calls for each step.
-func finish(ctx context.Context, to reconcile.Sender, completions []*Completion) {
+func finish(ctx context.Context, to share.Sender, completions []*Completion) {
 	for {
 		var jobs []limiter.Job
 		for _, c := range completions {
@@ -58,7 +58,7 @@ func finish(ctx context.Context, to reconcile.Sender, completions []*Completion)
 		if len(jobs) == 0 {
 			return
 		}
-		reconcile.Send(ctx, to, jobs)
+		share.Send(ctx, to, jobs)
 		for _, c := range completions {
 			n := copy(c.Jobs, jobs)
 			jobs = jobs[n:]

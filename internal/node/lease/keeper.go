@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/internal/base/token"
-	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -34,7 +34,7 @@ const (
 type Keeper struct {
 	name   string // of this node
 	engine *decide.Engine
-	share  *fallback.Share
+	share  *share.Share
 	tokens token.Signer
 
 	wake chan struct{} // holds a token when there is something earlier to do
@@ -51,7 +51,7 @@ type Keeper struct {
 // Start returns a running Keeper for the named node. share is where it renews and
 // releases slots that were granted while their owner was unreachable. The caller must
 // close the Keeper.
-func Start(name string, engine *decide.Engine, share *fallback.Share, tokens token.Signer) *Keeper {
+func Start(name string, engine *decide.Engine, share *share.Share, tokens token.Signer) *Keeper {
 	k := &Keeper{
 		name: name, engine: engine, share: share, tokens: tokens,
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),

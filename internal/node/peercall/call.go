@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 // The pause between polls doubles from firstPoll to lastPoll.
@@ -44,7 +44,7 @@ func (x *Exchange) CallAll(ctx context.Context, service string, request []byte, 
 // present returns the sorted names of the members that have not left.
 func (x *Exchange) present() (names []string) {
 	for _, m := range x.cluster.Members() {
-		if m.State != clustertypes.StateLeft && m.State != clustertypes.StateEvicted {
+		if m.State != cluster.StateLeft && m.State != cluster.StateEvicted {
 			names = append(names, m.ID)
 		}
 	}
@@ -82,11 +82,11 @@ func (x *Exchange) Owners() []string { return slices.Sorted(maps.Keys(x.cluster.
 // refuses connections, which means that the process is gone.
 func (x *Exchange) Session(owner string) (up, refused bool) {
 	peer := x.cluster.Sessions()[owner]
-	return peer != nil && peer.Reachable(), clustertypes.Refuses(peer)
+	return peer != nil && peer.Reachable(), cluster.Refuses(peer)
 }
 
 // call runs one request to its end. ctx has a deadline.
-func call(ctx context.Context, peer clustertypes.Peer, service string, request []byte) ([]byte, error) {
+func call(ctx context.Context, peer cluster.Peer, service string, request []byte) ([]byte, error) {
 	var id jobID
 	rand.Read(id[:])
 	deadline, _ := ctx.Deadline()

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
 )
 
 const (
@@ -17,14 +17,14 @@ const (
 
 // clientSession is a session to a member in the client role.
 type clientSession struct {
-	peer        clustertypes.Peer
+	peer        cluster.Peer
 	incarnation uint64
 	opened      time.Time
 	idle        *time.Timer
 }
 
 // client returns a session to the named member if it has the client role, or else nil.
-func (x *Exchange) client(ctx context.Context, name string) clustertypes.Peer {
+func (x *Exchange) client(ctx context.Context, name string) cluster.Peer {
 	member, found := x.cluster.Client(name)
 	if !found {
 		return nil
@@ -42,7 +42,7 @@ func (x *Exchange) client(ctx context.Context, name string) clustertypes.Peer {
 }
 
 // open returns the session to m, or nil after Close.
-func (x *Exchange) open(m clustertypes.Member) *clientSession {
+func (x *Exchange) open(m cluster.Member) *clientSession {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	switch s := x.clients[m.ID]; {

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/cluster"
 )
 
 // MaxBytes bounds a request and a response.
@@ -26,13 +25,13 @@ type Handler func(ctx context.Context, from string, request []byte) ([]byte, err
 // Cluster is how an Exchange finds the other members.
 type Cluster struct {
 	Self    string
-	Members func() []membership.MemberStatus
+	Members func() []cluster.MemberStatus
 	// Client finds a member in the client role by its name.
-	Client func(name string) (clustertypes.Member, bool)
+	Client func(name string) (cluster.Member, bool)
 	// Sessions returns the node's sessions to the other owners, by name.
-	Sessions func() map[string]clustertypes.Peer
+	Sessions func() map[string]cluster.Peer
 	// Connect opens a session to a member in the client role.
-	Connect clustertypes.Connect
+	Connect cluster.Connect
 }
 
 // Exchange serves and makes the calls of one node. It is safe for concurrent use.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/testkit/clustertest"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -29,8 +29,8 @@ func (p directPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte
 // callerOf returns the exchange of n1, whose peer n2 is handler.
 func callerOf(handler transport.ParcelHandler) *Exchange {
 	x := New()
-	x.Start(Cluster{Self: "n1", Sessions: func() map[string]clustertypes.Peer {
-		return map[string]clustertypes.Peer{"n2": directPeer{handler: handler}}
+	x.Start(Cluster{Self: "n1", Sessions: func() map[string]cluster.Peer {
+		return map[string]cluster.Peer{"n2": directPeer{handler: handler}}
 	}})
 	return x
 }

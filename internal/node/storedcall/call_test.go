@@ -22,7 +22,7 @@ func TestEveryFieldOfACallIsStored(t *testing.T) {
 		setWhenSent    = "it is chosen when the call is sent"
 	)
 	fieldtest.Encoding[limiter.Call]{
-		Files:   "internal/node/storedcall/call.go, and in newEntry of internal/node/durableshare/share/entry.go",
+		Files:   "internal/node/storedcall/call.go, and in newEntry of internal/node/durableshare/offline/entry.go",
 		Samples: []limiter.Call{call},
 		Carry: func(sent limiter.Call) (limiter.Call, error) {
 			encoded, err := Append(nil, &sent)

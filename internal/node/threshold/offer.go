@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 )
 
 // offerInterval is the pause before each round of offers. Most events are confirmed meanwhile.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -31,7 +31,7 @@ type Node struct {
 	Name    string
 	Ledger  *ledger.Runner
 	Calls   *peercall.Exchange
-	Members func() []membership.MemberStatus
+	Members func() []cluster.MemberStatus
 	// Owner returns the member that probably owns a subject.
 	Owner func(limiter.Subject) string
 }

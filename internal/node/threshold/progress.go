@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -86,7 +86,7 @@ func (p *Publisher) complete(e ledger.Event, kind receivers) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.unconfirmed = append(p.unconfirmed, e)
-	clustertypes.Signal(p.delivered)
+	cluster.Signal(p.delivered)
 }
 
 func (p *Publisher) confirmHere(e ledger.Event) {

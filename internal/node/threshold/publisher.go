@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -53,7 +52,7 @@ type Options struct {
 	CallbackKeys bool
 
 	Identity cluster.Identity
-	Clock    *clustertypes.Clock
+	Clock    *cluster.Clock
 	Logger   *slog.Logger
 }
 

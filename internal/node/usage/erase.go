@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -69,7 +69,7 @@ func (s *Service) serveErase(_ context.Context, _ string, request []byte) ([]byt
 	if r.Bad {
 		return nil, errMalformed
 	}
-	defer clustertypes.Signal(s.erased)
+	defer cluster.Signal(s.erased)
 	found, err := s.node.Owner.Erase(fingerprint, requestTimeout)
 	switch {
 	case errors.Is(err, limiter.ErrElsewhere):

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -28,7 +28,7 @@ func (s *Service) serveHorizon(context.Context, string, []byte) ([]byte, error) 
 func (s *Service) horizon(ctx context.Context) int64 {
 	now := s.node.Clock.Now().Wall
 	horizon := now
-	agreed := now - int64(share.MaxLateness)
+	agreed := now - int64(offline.MaxLateness)
 	allAnswered := !s.node.MayMissCluster()
 	for _, reply := range s.node.Calls.CallAll(ctx, horizonService, nil, horizonTimeout) {
 		r := codec.Reader{Rest: reply.Body}

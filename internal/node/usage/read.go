@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"

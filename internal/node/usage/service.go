@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -41,11 +40,11 @@ var errMalformed = errors.New("malformed message")
 type Node struct {
 	Name      string
 	Identity  cluster.Identity
-	Clock     *clustertypes.Clock
+	Clock     *cluster.Clock
 	Policies  func() *policy.Set
 	Overrides *overrideindex.Index
 	Calls     *peercall.Exchange
-	Owner     *driver.Owner
+	Owner     *replication.Owner
 	Ledger    *ledger.Runner
 	Share     *durableshare.Share
 	Directory ledger.Directory

@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/monitor/auditlog"
+	"github.com/murmurate/murmurate/internal/auditlog"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/internal/web/restapi"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
@@ -32,7 +32,7 @@ func withDataDir(t *testing.T, text string) string {
 }
 
 // diffWith compares a file, read with the given environment, with what s runs.
-func diffWith(t *testing.T, s *Server, text string, env ...string) (configdiff.Diff, error) {
+func diffWith(t *testing.T, s *Server, text string, env ...string) (diff.Diff, error) {
 	t.Helper()
 	outline, _, err := config.Outline(config.Source{File: testOptions(t, text).File, Env: env})
 	testkit.Must(t, err)
@@ -40,7 +40,7 @@ func diffWith(t *testing.T, s *Server, text string, env ...string) (configdiff.D
 }
 
 // brief lists the changes of a comparison, and the causes of its durable losses.
-func brief(d configdiff.Diff) string {
+func brief(d diff.Diff) string {
 	var parts []string
 	for _, c := range d.Changes {
 		parts = append(parts, c.String())

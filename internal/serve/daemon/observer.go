@@ -1,8 +1,8 @@
 package daemon
 
 import (
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
-	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/node/threshold"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/configdiff"
-	"github.com/murmurate/murmurate/internal/monitor/auditlog"
+	"github.com/murmurate/murmurate/config/diff"
+	"github.com/murmurate/murmurate/internal/auditlog"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/timing/tick"
 	"github.com/murmurate/murmurate/policy"
@@ -80,10 +80,10 @@ func (f *reloader) reload(cause string) error {
 	// The rules come first, because the configuration makes sure that the memory left is enough to apply it.
 	applyRules, rulesErr := f.loadRules()
 	next, err := f.watch.Reload(f.inForce) // also after an error, so that this change counts as seen
-	var diff configdiff.Diff
+	var changes diff.Diff
 	err = cmp.Or(err, rulesErr)
 	if err == nil {
-		diff, err = f.compareAndApply(next)
+		changes, err = f.compareAndApply(next)
 	}
 	if err != nil {
 		f.reloads.failed(err)
@@ -102,7 +102,7 @@ func (f *reloader) reload(cause string) error {
 	auditlog.Write(context.Background(), f.log, slog.LevelInfo, "configuration reloaded", "cause", cause, "policies", len(next.Policies))
 	f.loaded(next)
 	f.logRules()
-	logDiff(f.log, diff)
+	logDiff(f.log, changes)
 	return nil
 }
 
@@ -114,28 +114,28 @@ func (f *reloader) loadRules() (apply func(), err error) {
 }
 
 // compareAndApply applies next, which the watch has just loaded, and returns how it differs.
-func (f *reloader) compareAndApply(next *config.Config) (configdiff.Diff, error) {
+func (f *reloader) compareAndApply(next *config.Config) (diff.Diff, error) {
 	if err := f.checkStaysClosed(next); err != nil {
-		return configdiff.Diff{}, err
+		return diff.Diff{}, err
 	}
 	set, err := f.policies(next)
 	if err != nil {
-		return configdiff.Diff{}, err
+		return diff.Diff{}, err
 	}
 	settings := f.watch.Settings()
 	running := *f.settings.Load()
-	diff := f.compare(configdiff.NewOutline(settings, set))
-	inEffect := configdiff.Reloaded(running, settings)
-	if err := f.apply(next, set, inEffect, configdiff.Restarted(running, settings)); err != nil {
-		return diff, err
+	changes := f.compare(diff.NewOutline(settings, set))
+	inEffect := diff.Reloaded(running, settings)
+	if err := f.apply(next, set, inEffect, diff.Restarted(running, settings)); err != nil {
+		return changes, err
 	}
 	f.settings.Store(&inEffect)
-	return diff, nil
+	return changes, nil
 }
 
 // apply changes what can be changed while the node runs, or nothing if there
 // is an error.
-func (f *reloader) apply(next *config.Config, set *policy.Set, inEffect, afterRestart []configdiff.Setting) error {
+func (f *reloader) apply(next *config.Config, set *policy.Set, inEffect, afterRestart []diff.Setting) error {
 	webhooks, err := f.webhookEndpoints(next)
 	if err != nil {
 		return err

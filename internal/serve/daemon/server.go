@@ -12,12 +12,12 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
-	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
@@ -78,7 +78,7 @@ type Server struct {
 	rules        listeners.RuleService // the service that has rules, or nil
 
 	// settings are those in effect: the latest that a reload could apply, and the others from the start.
-	settings       atomic.Pointer[[]configdiff.Setting]
+	settings       atomic.Pointer[[]diff.Setting]
 	reloads        reloads
 	reloadRequests chan reloadRequest
 	reloaderDone   chan struct{}

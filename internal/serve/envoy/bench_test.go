@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
-	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 )

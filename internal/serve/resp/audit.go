@@ -3,7 +3,7 @@ package resp
 import (
 	"log/slog"
 
-	"github.com/murmurate/murmurate/internal/monitor/auditlog"
+	"github.com/murmurate/murmurate/internal/auditlog"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 )
 

@@ -3,8 +3,8 @@ package ledgersim
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // backup is that of one partition.

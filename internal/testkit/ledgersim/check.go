@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -30,7 +30,7 @@ type part struct {
 	exchange
 	key *key
 	// claim is set if the share has admitted the part, at claimedAt.
-	claim     *share.Claim
+	claim     *offline.Claim
 	claimedAt time.Time
 	// held and charged say what the owner has answered.
 	held, charged bool
@@ -161,7 +161,7 @@ func (c *check) useShare(p *part) {
 		c.void(p)
 	}
 	p.results = make([]limiter.Result, len(p.call.Charges))
-	p.claim, p.err = n.share.Check(n.Now(), share.Check{Call: &p.call, Nodes: len(n.config().Members)}, p.results)
+	p.claim, p.err = n.share.Check(n.Now(), offline.Check{Call: &p.call, Nodes: len(n.config().Members)}, p.results)
 	n.traceCall("shares", &p.call, p.results, p.err)
 	if p.claim == nil {
 		c.refused = true

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 )
 
 var errDiskFull = errors.New("the disk is full")

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // Mixed is [Random] with members that have no disk. In half of the runs they own partitions when the

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/replication"
 )
 
 const maxHosts = 5
@@ -180,7 +180,7 @@ func (h *host) hasStoredCopy(p int) bool {
 		return c.Partition == p && c.Gap != ownership.AllLost && c.Span == span
 	}
 	keepsIt := h.stays() && !h.node.dismissed[p]
-	return keepsIt && current(h.node.inspector.Holding(p).Copy) && slices.ContainsFunc(driver.ReadMemberRecord(h.disk.member).Copies, current)
+	return keepsIt && current(h.node.inspector.Holding(p).Copy) && slices.ContainsFunc(replication.ReadMemberRecord(h.disk.member).Copies, current)
 }
 
 // giveUp marks the host as expendable, provided that other members have every partition.

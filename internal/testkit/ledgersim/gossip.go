@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -22,9 +22,9 @@ func (n *node) followView(running []*host) {
 	if err != nil {
 		panic(err)
 	}
-	v := &clustertypes.View{
-		Self: n.Name, Role: clustertypes.RoleOwner, Ring: alone, Settings: n.settings(),
-		Sessions: make(map[string]clustertypes.Peer), Addresses: make(map[string]string),
+	v := &cluster.View{
+		Self: n.Name, Role: cluster.RoleOwner, Ring: alone, Settings: n.settings(),
+		Sessions: make(map[string]cluster.Peer), Addresses: make(map[string]string),
 		AwaitsCluster: true, // the scenario says who founds one
 	}
 
@@ -45,14 +45,14 @@ func (n *node) followView(running []*host) {
 	n.driver.Follow(v)
 }
 
-func (n *node) settings() *clustertypes.Settings {
-	return &clustertypes.Settings{
+func (n *node) settings() *cluster.Settings {
+	return &cluster.Settings{
 		MemberID:      uint64(n.ID),
 		Address:       n.Name,
-		Connect:       func(m clustertypes.Member) clustertypes.Peer { return n.connect(m.Address, nil) },
-		Attach:        func(clustertypes.Core) {},
+		Connect:       func(m cluster.Member) cluster.Peer { return n.connect(m.Address, nil) },
+		Attach:        func(cluster.Core) {},
 		Assign:        func(*ring.Ring) {},
-		SetRole:       func(clustertypes.Role) { n.exits = true },
+		SetRole:       func(cluster.Role) { n.exits = true },
 		AnswersGossip: func(context.Context, string, string) bool { return false },
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/limiter"
 )

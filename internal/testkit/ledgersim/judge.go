@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -40,7 +40,7 @@ func (n *node) checkReceiver(transfer *ownership.Message, p int) {
 	if to == nil || to.Diskless() || transfer.Scope != ownership.Primary {
 		return
 	}
-	stored := driver.ReadMemberRecord(to.disk.member).Copies
+	stored := replication.ReadMemberRecord(to.disk.member).Copies
 	if !slices.ContainsFunc(stored, func(c ownership.Copy) bool { return c.Partition == p }) {
 		n.w.failf("%s hands p%d to %s, whose disk has no header of it", n.Name, p, to.Name)
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/replication"
 )
 
 // mistakes lists what an operator can do wrong. Each happens between two rounds of faults.
@@ -90,7 +90,7 @@ func (w *world) goBackInTime() *host {
 // mayDecideAlone reports whether the host could be a quorum by itself in the configuration on a disk,
 // or in the one that it has voted for.
 func (h *host) mayDecideAlone(d *disk) bool {
-	stored := driver.ReadMemberRecord(d.member).State
+	stored := replication.ReadMemberRecord(d.member).State
 	return h.isOnlyVoter(stored.Config) || h.isOnlyVoter(stored.Vote.Value)
 }
 
@@ -108,7 +108,7 @@ func (h *host) isOnlyVoter(c *ownership.Config) bool {
 // isVoting reports whether a member has a vote or a configuration that some disk lacks.
 func (w *world) isVoting() bool {
 	return slices.ContainsFunc(w.running(), func(h *host) bool {
-		stored := driver.ReadMemberRecord(h.disk.member).State
+		stored := replication.ReadMemberRecord(h.disk.member).State
 		return stored.Config == nil || stored.Config.Version != w.latest.Version || h.node.vote.Value != nil
 	})
 }
@@ -152,7 +152,7 @@ func (w *world) restartWithoutVolume() {
 
 	// A member that has left beside a failing disk keeps its configuration, which needs the missing volume's vote.
 	awaitsVolume := slices.ContainsFunc(w.hosts, func(h *host) bool {
-		stored := driver.ReadMemberRecord(h.disk.member).State
+		stored := replication.ReadMemberRecord(h.disk.member).State
 		return h != last && !h.lost && stored.Config != nil && !stored.Departed
 	})
 	standIn := last.unmount()

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/replication"
 )
 
 var errNoAnswer = errors.New("no answer")
 
-// session is a node's [clustertypes.Peer] for another. It is worse than a real one, because each message
+// session is a node's [cluster.Peer] for another. It is worse than a real one, because each message
 // has a delay of its own, and can overtake others. Peer is nil, so the methods that only a router needs panic.
 type session struct {
-	clustertypes.Peer
+	cluster.Peer
 	from *node
 	// to is the process at the other end. It is nil in a probe's session, which reaches any process at the address.
 	to      *node
@@ -74,7 +74,7 @@ func (s *session) Refused() bool {
 // Exited reports true only if the session was open when the process ended.
 func (s *session) Exited() bool { return s.to != nil && s.Refused() && s.brokeAt < s.to.endedAt }
 
-func (s *session) Idle() clustertypes.Peer { return s.from.connect(s.address, s.to) }
+func (s *session) Idle() cluster.Peer { return s.from.connect(s.address, s.to) }
 
 func (*session) NoteEcho(time.Duration) {}
 
@@ -92,7 +92,7 @@ func (s *session) Post(ctx context.Context, deadline time.Time, message []byte) 
 	n := s.from
 	to := s.receiver()
 	if to == nil {
-		return nil, clustertypes.ErrNotSent
+		return nil, cluster.ErrNotSent
 	}
 
 	var answer []byte
@@ -119,7 +119,7 @@ func (s *session) carry(to *node, message []byte, answered func([]byte)) {
 	message = slices.Clone(message)
 
 	delay := w.upTo(w.latency)
-	if s.heldUntil > w.now && driver.InStream(message) {
+	if s.heldUntil > w.now && replication.InStream(message) {
 		delay += s.heldUntil - w.now
 	}
 	w.after(delay, to, func() {

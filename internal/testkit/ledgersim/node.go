@@ -3,9 +3,9 @@ package ledgersim
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -13,9 +13,9 @@ import (
 type node struct {
 	*host
 	process
-	driver          *driver.Driver
-	inspector       driver.Inspector
-	owner           *driver.Owner
+	driver          *replication.Driver
+	inspector       replication.Inspector
+	owner           *replication.Owner
 	runner          *ledger.Runner
 	table, replicas *limiter.Table
 	// ledger is the runner's machine. No lock is needed, because only one goroutine runs at a time.
@@ -68,13 +68,13 @@ func (n *node) startLedger() {
 }
 
 func (n *node) startDriver() {
-	n.driver = driver.New(driver.Options{
+	n.driver = replication.New(replication.Options{
 		Table: n.table, Replicas: n.replicas, Ledger: n.runner, Logger: n.logger(), Enter: n.enterCluster,
-		Simulation: &driver.Simulation{System: n, Scale: n.w.scale, Observe: n.observe},
+		Simulation: &replication.Simulation{System: n, Scale: n.w.scale, Observe: n.observe},
 	})
-	n.inspector = driver.Inspect(n.driver)
-	n.owner = driver.NewOwner(driver.OwnerOptions{Table: n.table, Driver: n.driver})
-	n.vote = driver.ReadMemberRecord(n.disk.member).State.Vote
+	n.inspector = replication.Inspect(n.driver)
+	n.owner = replication.NewOwner(replication.OwnerOptions{Table: n.table, Driver: n.driver})
+	n.vote = replication.ReadMemberRecord(n.disk.member).State.Vote
 	n.followView(nil)
 	n.authority = n.inspector.Authority()
 	n.w.after(0, n, n.noteQuotas)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // observations are what the simulator has seen of a node's driver.

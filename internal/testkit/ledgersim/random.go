@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -65,7 +65,7 @@ func newWorld(seed uint64, tracer io.Writer) *world {
 		rings:   make(map[string]*ring.Ring),
 		timing:  ownership.Timing{Deadline: 50 * time.Millisecond, DeadAfter: 700 * time.Millisecond, FullAfter: time.Hour, EvictAfter: time.Hour},
 	}
-	w.scale = driver.Scale{
+	w.scale = replication.Scale{
 		Partitions:    partitions,
 		BatchCounters: pick(w, []int{1, 1, 2048}),
 		BatchMessages: pick(w, []int{1, 48}),

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -33,7 +33,7 @@ type exchange struct {
 }
 
 func (x *exchange) admitted() bool {
-	return x.err == nil && !slices.ContainsFunc(x.results, clustertypes.Denied)
+	return x.err == nil && !slices.ContainsFunc(x.results, cluster.Denied)
 }
 
 func partitionOf(s limiter.Subject) int {
@@ -66,7 +66,7 @@ func (n *node) route(x *exchange, done func()) {
 		n.ask(x, func(results []limiter.Result, err error) {
 			x.results = results
 			x.err = err
-			x.doubtful = x.doubtful || errors.Is(err, clustertypes.ErrInDoubt)
+			x.doubtful = x.doubtful || errors.Is(err, cluster.ErrInDoubt)
 			triesLeft--
 			if err == nil || triesLeft == 0 {
 				done()
@@ -118,7 +118,7 @@ func (n *node) ask(x *exchange, answer func([]limiter.Result, error)) {
 		})
 	})
 	if owner != n {
-		n.within(patience, func() { once(nil, clustertypes.ErrInDoubt) })
+		n.within(patience, func() { once(nil, cluster.ErrInDoubt) })
 	}
 }
 
@@ -190,7 +190,7 @@ func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Resu
 		n.traceCall("finishes", call, results, err)
 		if err != nil {
 			n.w.count("failed record")
-		} else if call.Op != limiter.Hold && !slices.ContainsFunc(results, clustertypes.Denied) {
+		} else if call.Op != limiter.Hold && !slices.ContainsFunc(results, cluster.Denied) {
 			n.checkStored(call, &decision, decidedAt)
 		}
 		return err
@@ -211,7 +211,7 @@ func (n *node) traceCall(verb string, call *limiter.Call, results []limiter.Resu
 	ticket := call.Stamp.Ticket
 	n.w.tracef("%s p%d k%d %s %s of %d (id %d, ticket %04x/%d, purpose %d): denied %t, repeated %t, used %d and %d, %v",
 		n.Name, partitionOf(call.Subject), call.Subject.Hi, verb, op, call.Charges[0].Cost, call.ID.Lo, uint16(ticket.Slot), ticket.Number,
-		call.Purpose, slices.ContainsFunc(results, clustertypes.Denied), results[0].Repeated, used(&results[0]), used(&results[len(results)-1]), err)
+		call.Purpose, slices.ContainsFunc(results, cluster.Denied), results[0].Repeated, used(&results[0]), used(&results[len(results)-1]), err)
 }
 
 func used(r *limiter.Result) int64 { return r.Limit - r.Remaining + r.Excess }

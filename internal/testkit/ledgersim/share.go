@@ -1,13 +1,13 @@
 package ledgersim
 
 import (
-	"github.com/murmurate/murmurate/internal/node/durableshare/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/offline"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // sharing is a node's share, with a model of package durableshare.
 type sharing struct {
-	share *share.Machine
+	share *offline.Machine
 	// shareWaiters wait for the share's next write.
 	shareWaiters              []func(error)
 	writingShare, reconciling bool
@@ -17,7 +17,7 @@ type sharing struct {
 
 func (n *node) openShare() {
 	var err error
-	n.share, err = share.Open(n.Now(), share.Options{Partitions: partitions, Sender: n.w.rand.Uint64()}, n.disk.share)
+	n.share, err = offline.Open(n.Now(), offline.Options{Partitions: partitions, Sender: n.w.rand.Uint64()}, n.disk.share)
 	if err != nil {
 		panic(err)
 	}

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/clustertypes"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A node implements [clustertypes.System] for the product's code. Each of that code's goroutines is a coroutine
+// A node implements [cluster.System] for the product's code. Each of that code's goroutines is a coroutine
 // here, which the event loop in world.go resumes. So the seed alone decides what happens in which order.
 
 // task is a goroutine of a process.
@@ -131,7 +131,7 @@ func (n *node) Wait(signal <-chan struct{}, within time.Duration) bool {
 	}
 
 	var received, timedOut bool
-	if within != clustertypes.Forever {
+	if within != cluster.Forever {
 		n.afterByOwnClock(within, func() { timedOut = true })
 	}
 	n.block(func() bool {
@@ -149,7 +149,7 @@ func (n *node) Wait(signal <-chan struct{}, within time.Duration) bool {
 func (n *node) Yield() { n.block(func() bool { return true }) }
 
 // NewGroup returns a group of tasks.
-func (n *node) NewGroup() clustertypes.Group { return &group{node: n} }
+func (n *node) NewGroup() cluster.Group { return &group{node: n} }
 
 type group struct {
 	node    *node
@@ -167,7 +167,7 @@ func (g *group) Go(f func()) {
 func (g *group) Wait() { g.node.block(func() bool { return g.running == 0 }) }
 
 // AfterFunc schedules f by the node's own clock.
-func (n *node) AfterFunc(d time.Duration, f func()) clustertypes.Timer {
+func (n *node) AfterFunc(d time.Duration, f func()) cluster.Timer {
 	t := &timer{node: n, fire: f}
 	t.Reset(d)
 	return t

@@ -3,7 +3,7 @@ package ledgersim
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sort"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/replication"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -37,7 +37,7 @@ type world struct {
 
 	// timing has the default ownership lease. Only an operator evicts a member, unless the scenario changes it.
 	timing ownership.Timing
-	scale  driver.Scale
+	scale  replication.Scale
 	rings  map[string]*ring.Ring // by their members
 	// beforeQuotas is set while no node has durable limits.
 	beforeQuotas bool

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // Change is what happens to a healthy cluster at the start of an explored run.

@@ -3,7 +3,7 @@ package ownershipsim
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 const reconcileEvery = 25 * time.Millisecond

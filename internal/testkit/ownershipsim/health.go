@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // Whole returns nil if calls of a class get the whole limit in every partition, from

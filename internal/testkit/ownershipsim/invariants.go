@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // oracle is what an observer of all nodes knows.

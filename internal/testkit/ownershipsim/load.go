@@ -3,7 +3,7 @@ package ownershipsim
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // Form starts size hosts and waits until they are one cluster.

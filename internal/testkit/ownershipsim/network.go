@@ -3,7 +3,7 @@ package ownershipsim
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // packet is a message or a write on its way, with the counters that it carries.

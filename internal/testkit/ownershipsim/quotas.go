@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // quotas is the oracle for the durable counts of a mixed world. Unlike the one for other counts, it goes

@@ -1,6 +1,6 @@
 package ownershipsim
 
-import "github.com/murmurate/murmurate/internal/cluster/ownership"
+import "github.com/murmurate/murmurate/cluster/ownership"
 
 // The keys of each partition. No window ever ends.
 const (

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
 // describe prints a message body without addresses, so that traces can be compared.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/access"
+	"github.com/murmurate/murmurate/internal/auditlog"
 	"github.com/murmurate/murmurate/internal/base/logsample"
-	"github.com/murmurate/murmurate/internal/monitor/auditlog"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/web/clientaddr"
 	"github.com/murmurate/murmurate/internal/web/cors"

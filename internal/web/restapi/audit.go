@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/monitor/auditlog"
+	"github.com/murmurate/murmurate/internal/auditlog"
 	"github.com/murmurate/murmurate/policy"
 )
 

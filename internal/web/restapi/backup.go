@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
 

@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/configdiff"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/internal/web/problem"
 )
 
 // comparingNode is a [Node] that was started from a configuration, as that of package server is.
 type comparingNode interface {
-	CompareConfig(next configdiff.Outline) (configdiff.Diff, error)
+	CompareConfig(next diff.Outline) (diff.Diff, error)
 }
 
 // configDiff serves POST /v1/config/diff.
@@ -30,8 +30,8 @@ func (a *API) configDiff(w http.ResponseWriter, r *http.Request) {
 }
 
 // decodeOutline ignores unknown fields, because the command may be newer than the node.
-func decodeOutline(body []byte) (configdiff.Outline, error) {
-	var o configdiff.Outline
+func decodeOutline(body []byte) (diff.Outline, error) {
+	var o diff.Outline
 	err := json.Unmarshal(body, &o)
 	if err != nil || len(o.Policies) == 0 || len(o.Counters) == 0 {
 		return o, problem.Invalid("", "must be the outline of a configuration: run `murmurate config diff FILE`, which sends one")

@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/config/syntax"
 )
 
 // maxFile is the size of the largest rule file, which may take all the room of its directory.
@@ -83,12 +83,12 @@ func (p *parser) document(data []byte) *yaml.Node {
 		p.refuse(0)
 		return nil
 	}
-	data, invalid := configfile.DecodeText(data)
+	data, invalid := syntax.DecodeText(data)
 	if invalid != nil {
 		p.errors.addf(p.source, invalid.Line, "error loading config file: %s", invalid.Detail)
 		return nil
 	}
-	text := configfile.NewReader(p.Room, data)
+	text := syntax.NewReader(p.Room, data)
 	decoder := yaml.NewDecoder(text)
 	var first yaml.Node
 	switch err := decoder.Decode(&first); {
@@ -96,7 +96,7 @@ func (p *parser) document(data []byte) *yaml.Node {
 		p.refuse(text.Refusal.Line)
 	case errors.Is(err, io.EOF):
 	case err != nil:
-		p.syntaxError(configfile.ExplainYAML(data, err))
+		p.syntaxError(syntax.ExplainYAML(data, err))
 	default:
 		p.warnOfMoreDocuments(decoder)
 		return first.Content[0]
@@ -104,7 +104,7 @@ func (p *parser) document(data []byte) *yaml.Node {
 	return nil
 }
 
-func (p *parser) syntaxError(e *configfile.Error) {
+func (p *parser) syntaxError(e *syntax.Error) {
 	detail := strings.TrimPrefix(e.Detail, "invalid YAML: ")
 	if p.HideValues { // the library quotes the file
 		detail = "invalid syntax; validate the file without grpc.hide_values for details"

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -25,7 +24,7 @@ type Options struct {
 // Map maps the keys of one listener. It is safe for concurrent use.
 type Map struct {
 	engine     *decide.Engine
-	layout     *keylayout.Tracker
+	layout     *decide.KeyLayout
 	maxLife    func() int64
 	oneOwner   uint16 // a bit for each database
 	namespaces [Databases]decide.Namespace

@@ -9,7 +9,6 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/keyspace"
@@ -23,7 +22,7 @@ func newMap(n *murmurate.Node, oneOwner ...int) *Map {
 // startMoving tells m of a member whose counters may be in their old places for another hour.
 func startMoving(m *Map) {
 	now := func() int64 { return time.Now().UnixMilli() }
-	upgraded := keylayout.New(keylayout.Options{Until: now() + time.Hour.Milliseconds(), Now: now})
+	upgraded := decide.NewKeyLayout(decide.KeyLayoutOptions{Until: now() + time.Hour.Milliseconds(), Now: now})
 	m.layout.Exchange(map[string]string{"upgraded": upgraded.Exchange(nil)})
 }
 

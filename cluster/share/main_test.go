@@ -1,0 +1,12 @@
+package share
+
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+func TestMain(m *testing.M) {
+	testkit.TuneForClusters()
+	testkit.Main(m)
+}

@@ -1,6 +1,0 @@
-//go:build !linux && !darwin && !freebsd
-
-package datadir
-
-// freeSpace is unknown on this platform. A checkpoint then stops when a write fails.
-func freeSpace(string) (bytes uint64, known bool) { return 0, false }
