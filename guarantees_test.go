@@ -28,7 +28,7 @@ func TestGuaranteesAreHeld(t *testing.T) {
 		}
 		for _, list := range regexp.MustCompile(`scenario (\w+(?:, \w+)*)`).FindAllStringSubmatch(string(text), -1) {
 			for name := range strings.SplitSeq(list[1], ", ") {
-				if _, err := os.Stat(filepath.Join("testcluster/scenario/testdata", name+".txt")); err != nil {
+				if _, err := os.Stat(filepath.Join("integration/scenario/testdata", name+".txt")); err != nil {
 					t.Errorf("%s: %v", page, err)
 				}
 			}

@@ -32,7 +32,7 @@ internal/base
 internal/invariants internal/timing internal/limits limiter limiter/keyspace limiter limiter/keyspace internal/httpsyntax policy/denial internal/httpsyntax
 limiter ring internal/overload limiter limiter limiter limiter policy/tokenusage policy
 policy
-internal/access internal/store/backupfile policy config/diff config/syntax internal/cost internal/doctor internal/resources internal/waiter internal/web internal/activity internal/auditlog internal/activity/topkeys internal/serve/budget internal/serve/eviction
+internal/access internal/store/backupfile policy config/diff config/syntax internal/cost internal/doctor internal/resources internal/waiter internal/web internal/activity internal/auditlog internal/activity/topkeys internal/budget internal/budget
 internal/cluster transport journal
 cluster
 internal/node client httpapi
@@ -69,22 +69,22 @@ internal/base/uptime < golang.org/x/sys
 internal/store/boltfile/bolttest < go.etcd.io/bbolt
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
-internal/web/jwtauth < github.com/golang-jwt/jwt/v5
-internal/serve/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
-internal/serve/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
-internal/serve/resp/script < github.com/yuin/gopher-lua
+httpapi/jwtclaims < github.com/golang-jwt/jwt/v5
+server/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
+server/httploop < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
+server/redis/lua < github.com/yuin/gopher-lua
 internal/testkit < go.uber.org/goleak
-internal/monitor/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
-internal/monitor/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
+observe/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
+observe/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
 internal/testkit/memnet < github.com/hashicorp/memberlist
-internal/web/limitheader < github.com/dunglas/httpsfv
-internal/monitor/metrics < github.com/prometheus/client_golang github.com/prometheus/client_model
+httpapi/response < github.com/dunglas/httpsfv
+observe < github.com/prometheus/client_golang github.com/prometheus/client_model
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
 config/syntax < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term go.yaml.in/yaml/v3
 internal/cli/load < github.com/HdrHistogram/hdrhistogram-go
-internal/serve/envoy/rules < go.yaml.in/yaml/v3
-internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
+server/envoy/rules < go.yaml.in/yaml/v3
+server/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
 `
 
 // pure packages take the time as an argument and start no goroutine.
@@ -280,7 +280,7 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
 	t.Parallel()
 	testkit.DependOnRepository(t)
-	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/serve/resp|redis|lua`
+	const envoy, redis = `google\.golang\.org/grpc|envoy`, `server/redis|redis|lua`
 	for packages, forbidden := range map[string]string{
 		". ./httpapi ./client ./server": envoy + "|" + redis,
 		"./server/redis":                envoy,

@@ -40,7 +40,7 @@ func TestProxiedResponseGetsTheTighterFigures(t *testing.T) {
 		Upstream              map[string]string
 		States, Policies      []string
 	}
-	testkit.Must(t, json.Unmarshal(testkit.Value(os.ReadFile("internal/web/limitheader/testdata/tighter.json")), &cases))
+	testkit.Must(t, json.Unmarshal(testkit.Value(os.ReadFile("httpapi/response/testdata/tighter.json")), &cases))
 	for _, c := range cases {
 		service := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			for name, value := range c.Upstream {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/graceful"
+	"github.com/murmurate/murmurate/internal/graceful"
 )
 
 // ServeOptions configures [Node.Serve]. The zero value suits most services.

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/remote"
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/client/remote"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/remote"
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/client/remote"
+	"github.com/murmurate/murmurate/httpapi/wire"
 )
 
 // batch is one request with encoded calls, and its answer.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/client/internal/localcount"
+	"github.com/murmurate/murmurate/client/remote"
+	"github.com/murmurate/murmurate/httpapi/routescope"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/overload"
 	"github.com/murmurate/murmurate/internal/waiter"
-	"github.com/murmurate/murmurate/internal/web/localcount"
-	"github.com/murmurate/murmurate/internal/web/remote"
-	"github.com/murmurate/murmurate/internal/web/routescope"
-	"github.com/murmurate/murmurate/internal/web/wire"
 )
 
 // Errors, matched with errors.Is.

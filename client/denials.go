@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/remote"
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/client/remote"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/remote"
+	"github.com/murmurate/murmurate/client/remote"
 )
 
 // Response is a response of the HTTP API.

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/remote"
+	"github.com/murmurate/murmurate/client/remote"
 	"github.com/murmurate/murmurate/policy"
 )
 

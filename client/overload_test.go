@@ -13,10 +13,10 @@ import (
 
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/httpapi/wire"
+	"github.com/murmurate/murmurate/internal/budget"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

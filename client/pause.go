@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/remote"
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/client/remote"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

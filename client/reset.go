@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

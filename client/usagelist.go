@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/usagelist"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -20,14 +20,14 @@ const usagePageTimeout = time.Minute
 // It waits for a minute, or for Options.Timeout if that is longer. After [ErrUnavailable] or a
 // [*StatusError] of 503, ask for the same page again.
 func (c *Client) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.UsagePage, error) {
-	response, err := c.doWithin(ctx, usagePageTimeout, http.MethodGet, usagelist.URL(&q), nil)
+	response, err := c.doWithin(ctx, usagePageTimeout, http.MethodGet, wire.UsageURL(&q), nil)
 	if err != nil {
 		return policy.UsagePage{}, err
 	}
 	if response.Status != http.StatusOK {
 		return policy.UsagePage{}, statusError(response).orInput()
 	}
-	page, err := usagelist.ParsePage(response.Body)
+	page, err := wire.ParseUsagePage(response.Body)
 	if err != nil {
 		return policy.UsagePage{}, fmt.Errorf("client: %s: %w", response.Server, err)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/jwtauth"
+	"github.com/murmurate/murmurate/httpapi/jwtclaims"
 )
 
 const maxLeeway = time.Hour
@@ -112,7 +112,7 @@ func (v *validator) jwtIssuers() {
 		issuer := &j.Issuers[i]
 		path := indexed(issuersPath, i)
 		v.jwtFiles.Issuers = append(v.jwtFiles.Issuers, v.jwtIssuer(path, issuer))
-		switch err := jwtauth.CheckIssuer(issuer.Issuer); {
+		switch err := jwtclaims.CheckIssuer(issuer.Issuer); {
 		case err != nil:
 			v.report(path+".issuer", "%v", err)
 		case seen[issuer.Issuer]:
@@ -131,15 +131,15 @@ func (v *validator) jwtIssuers() {
 // jwtIssuer validates the keys and audiences of the group at path, and returns its files.
 func (v *validator) jwtIssuer(path string, issuer *JWTIssuer) JWTFiles {
 	if issuer.Secret != "" && v.secret(path+".secret", issuer.Secret) {
-		if _, err := jwtauth.ParseSecret([]byte(issuer.Secret)); err != nil {
+		if _, err := jwtclaims.ParseSecret([]byte(issuer.Secret)); err != nil {
 			v.report(path+".secret", "%v", err)
 		}
 	}
 	files := JWTFiles{
-		PublicKey: v.keyFile(path+".public_key", issuer.PublicKey, jwtauth.ParsePEM),
-		JWKS:      v.keyFile(path+".jwks_file", issuer.JWKSFile, jwtauth.ParseJWKS),
+		PublicKey: v.keyFile(path+".public_key", issuer.PublicKey, jwtclaims.ParsePEM),
+		JWKS:      v.keyFile(path+".jwks_file", issuer.JWKSFile, jwtclaims.ParseJWKS),
 	}
-	if err := jwtauth.CheckURL(issuer.JWKSURL); issuer.JWKSURL != "" && err != nil {
+	if err := jwtclaims.CheckURL(issuer.JWKSURL); issuer.JWKSURL != "" && err != nil {
 		v.report(path+".jwks_url", "%v", err)
 	}
 	for i, audience := range issuer.Audience {
@@ -151,7 +151,7 @@ func (v *validator) jwtIssuer(path string, issuer *JWTIssuer) JWTFiles {
 }
 
 // keyFile reads the file that the setting at path names, and reports keys that cannot be used.
-func (v *validator) keyFile(path, file string, parse func([]byte) ([]jwtauth.Key, error)) []byte {
+func (v *validator) keyFile(path, file string, parse func([]byte) ([]jwtclaims.Key, error)) []byte {
 	switch {
 	case strings.Contains(file, "-----BEGIN"), strings.HasPrefix(file, "{"): // may be secret, so it is not quoted
 		v.report(path, "must be the path of a file, not its content")

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -1,14 +1,53 @@
 package httpapi
 
 import (
-	_ "embed"
+	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
+	"time"
 
+	"github.com/murmurate/murmurate/httpapi/request"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/web/restapi"
+	"github.com/murmurate/murmurate/internal/auditlog"
+	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/budget"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/policy/routelimit"
 )
+
+// Node decides the checks of an [API]. It must be safe for concurrent use. *murmurate.Node
+// implements it.
+type Node interface {
+	// Check decides one request. If the error is policy.ErrInput, nothing was decided or
+	// charged. With any other error, the policy's failure mode made the decision.
+	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
+	// CheckAll decides each request as Check would, and returns the outcomes in the same order. It
+	// must not retain rs. If the Node also has the CheckAllInto method of murmurate.Node, batches
+	// use that.
+	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
+	// Settle replaces a receipt's estimated cost with the actual cost, once. If the error is
+	// policy.ErrInput (such as policy.ErrReceiptExpired), the receipt or the cost is invalid
+	// and nothing changed. After any other error the settlement may be incomplete, and calling
+	// Settle again completes it.
+	Settle(ctx context.Context, receipt string, actual int64) (policy.Decision, error)
+	// Reset clears the counters of a key, under each of its policy.Set.LookupKeys, and returns
+	// what a check would then see. After an error the counters may not have been reset.
+	Reset(ctx context.Context, policyName, key string) (policy.Decision, error)
+	// Grant decides one request and, if it is admitted, gives it a lease on its concurrency
+	// limits. Its errors are those of Check.
+	Grant(ctx context.Context, r policy.Request) (policy.Grant, error)
+	// Renew restarts the TTL of a lease. The error is policy.ErrInput if the token is invalid
+	// or ttl is too long, and policy.ErrLapsed if the lease is lost. After any other error the
+	// state of the lease is unknown.
+	Renew(ctx context.Context, token string, ttl time.Duration) (policy.Grant, error)
+	// Release frees the slots of a lease and reports whether all are free. The only error is a
+	// policy.ErrInput for an invalid token.
+	Release(ctx context.Context, token string) (released bool, err error)
+	// Policies returns the policies in force.
+	Policies() *policy.Set
+}
 
 // Options configures an [API].
 type Options struct {
@@ -70,71 +109,94 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// openAPIDocument describes every route in OpenAPI 3.1. Its response objects allow additional
-// properties, since fields may be added. Tests check that it and the handlers agree.
-//
-//go:embed openapi.json
-var openAPIDocument []byte
-
-func (o *Options) internal() restapi.Options {
-	converted := restapi.Options{
-		Node:           o.Node,
-		Client:         o.Client.internal(),
-		Evict:          o.Evict,
-		Explain:        o.Explain,
-		Overrides:      o.Overrides,
-		Metrics:        o.Metrics,
-		Profiler:       o.Profiler,
-		Dashboard:      o.Dashboard,
-		Fields:         o.Fields.internal(),
-		CORSOrigins:    o.CORSOrigins,
-		JWT:            newTokenSource(o.JWT),
-		Tokens:         o.Tokens,
-		CheckTokens:    o.CheckTokens,
-		OpenAdmin:      o.OpenAdmin,
-		NoInlineLimits: o.NoInlineLimits,
-		Logger:         o.Logger,
-		OpenAPI:        openAPIDocument,
-	}
-	if o.Cluster != nil {
-		converted.Cluster = func(policyName, key string) (restapi.ClusterStatus, error) {
-			status, err := o.Cluster(policyName, key)
-			return status.internal(), err
-		}
-	}
-	if o.Ready != nil {
-		converted.Ready = func() restapi.Readiness {
-			ready := o.Ready()
-			return ready.internal()
-		}
-	}
-	return converted
-}
+// warningInterval is the shortest time between two warnings of one kind.
+const warningInterval = time.Minute
 
 // API is the HTTP API of one node. It is safe for concurrent use.
-type API restapi.API
+type API struct {
+	*shared
+
+	// For a caller with a scope, these have only its policies; see confine.
+	node      Node
+	overrides Overrides
+	cluster   func(policyName, key string) (ClusterStatus, error)
+	explain   func(r policy.Request) []policy.Explanation
+	outline   *atomic.Pointer[encodedOutline]
+
+	// These are set only in the copies.
+	caller  *access.Caller
+	tokens  *access.Table // has identified caller
+	public  bool          // the listener serves no administration
+	handler func() http.Handler
+}
+
+// shared is the part of an API that is the same for all callers.
+type shared struct {
+	client    *request.ClientAddress
+	loopback  request.LoopbackWatch
+	jwt       *request.TokenSource
+	evict     func(id string, force bool) error
+	ready     func() Readiness
+	metrics   http.Handler
+	profiler  http.Handler
+	dashboard http.Handler
+	headers   *response.HeaderWriter
+	cors      *response.Origins
+	refusals  *response.RefusalWriter
+	openAdmin bool
+	budget    *budget.Budget
+	log       *slog.Logger
+	routine   *auditlog.Routine
+	// routeLimits holds the limits for the rates that /v1/admit is given.
+	routeLimits routelimit.Cache
+
+	callers      atomic.Pointer[callers]
+	inlineLimits atomic.Bool
+
+	// These throttle the warnings about denied access and about ignored client addresses.
+	rejections, ignoredAddresses logsample.Sampler[struct{}]
+}
 
 // New returns the API for o.Node. It does not listen; pass [API.Handler] to a server.
 func New(o Options) *API {
-	noteWideProxies(o.Node, o.Client.internal())
-	return (*API)(restapi.New(o.internal()))
-}
-
-func (a *API) internal() *restapi.API { return (*restapi.API)(a) }
-
-// Handler returns a handler for all routes, including administration.
-func (a *API) Handler() http.Handler { return a.internal().Handler() }
-
-// Public returns a handler that refuses administration and serves the other routes. Use it for
-// the main listener when administration has its own.
-func (a *API) Public() http.Handler { return a.internal().Public() }
-
-// SetTokens replaces Options.Tokens and Options.CheckTokens. All handlers of
-// the API use the new tokens from their next request on.
-func (a *API) SetTokens(admin, check []string) {
-	a.internal().SetTokens(access.ShortForms(admin, check))
+	noteWideProxies(o.Node, o.Client)
+	a := &API{node: o.Node, overrides: o.Overrides, cluster: o.Cluster, explain: o.Explain, outline: new(atomic.Pointer[encodedOutline])}
+	a.shared = &shared{
+		client:    o.Client,
+		jwt:       newTokenSource(o.JWT),
+		evict:     o.Evict,
+		ready:     o.Ready,
+		metrics:   o.Metrics,
+		profiler:  o.Profiler,
+		dashboard: o.Dashboard,
+		headers:   response.NewHeaderWriter(o.Fields),
+		openAdmin: o.OpenAdmin,
+		budget:    budget.OrDefault(nil),
+		log:       o.Logger,
+	}
+	if a.client == nil {
+		a.client = request.DefaultClientAddress
+	}
+	if a.ready == nil {
+		a.ready = func() Readiness { return Readiness{Ready: true} }
+	}
+	if a.log == nil {
+		a.log = slog.New(slog.DiscardHandler)
+	}
+	a.routine = auditlog.NewRoutine(a.log, amountLogAttrs)
+	var err error
+	a.cors, err = response.NewOrigins(o.CORSOrigins)
+	if err != nil {
+		a.log.Error("ignoring invalid CORS origins", "error", err)
+	}
+	a.refusals = &response.RefusalWriter{Headers: a.headers, CORS: a.cors, Policies: o.Node.Policies, Log: a.log}
+	a.rejections.Interval = warningInterval
+	a.ignoredAddresses.Interval = warningInterval
+	a.SetTokens(access.ShortForms(o.Tokens, o.CheckTokens))
+	a.SetInlineLimits(!o.NoInlineLimits)
+	return a
 }
 
 // SetInlineLimits changes whether requests may bring their own limit. Leases
 // and receipts that were already issued stay valid.
-func (a *API) SetInlineLimits(allowed bool) { a.internal().SetInlineLimits(allowed) }
+func (a *API) SetInlineLimits(allowed bool) { a.inlineLimits.Store(allowed) }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -143,7 +143,7 @@ func TestDenyStatus(t *testing.T) {
 	if w := serve(h, "GET", "/v1/keys/quota/k", ""); w.Code != http.StatusOK {
 		t.Errorf("a look at the key is answered with %d", w.Code)
 	}
-	if w := serve(Middleware(node, ByMethod())(http.NotFoundHandler()), "GET", "/", ""); w.Code != http.StatusForbidden || decoded[problem.Details](t, w).Status != http.StatusForbidden {
+	if w := serve(Middleware(node, ByMethod())(http.NotFoundHandler()), "GET", "/", ""); w.Code != http.StatusForbidden || decoded[response.Problem](t, w).Status != http.StatusForbidden {
 		t.Errorf("the middleware answers %d %s", w.Code, w.Body)
 	}
 	node.results[0].Source = limiter.SourceFailClosed

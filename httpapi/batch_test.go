@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -15,7 +15,7 @@ import (
 type batchAnswer struct {
 	Results []struct {
 		decisionJSON
-		Error *problem.Details
+		Error *response.Problem
 	}
 }
 

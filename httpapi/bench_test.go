@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/limitheader"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -88,9 +88,9 @@ func BenchmarkTrivialHandler(b *testing.B) {
 
 func BenchmarkFields(b *testing.B) {
 	n := newQuick(b, benchBody)
-	f := limitheader.NewWriter(bothDialects.internal())
+	f := response.NewHeaderWriter(bothDialects)
 	h := make(http.Header)
-	limits := limitheader.Merge(nil, &n.decision)
+	limits := response.MergeLimits(nil, &n.decision)
 	b.ReportAllocs()
 	for b.Loop() {
 		f.WriteLimits(h, limits)

@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -1,6 +1,11 @@
 package httpapi
 
-import "github.com/murmurate/murmurate/internal/web/restapi"
+import (
+	"net/http"
+
+	"github.com/murmurate/murmurate/httpapi/response"
+	"github.com/murmurate/murmurate/policy"
+)
 
 // ClusterStatus is the cluster as one node sees it.
 type ClusterStatus struct {
@@ -38,22 +43,51 @@ type MemberStatus struct {
 	Role string `json:"role,omitempty"`
 }
 
-// Errors of Options.Evict.
-var (
-	// ErrNoMember means that the cluster has no member with that ID.
-	ErrNoMember = restapi.ErrNoMember
-	// ErrNotEvicted means that the member is alive, or that too few other members are
-	// reachable.
-	ErrNotEvicted = restapi.ErrNotEvicted
-)
+// clusterStatus serves GET /v1/cluster.
+func (a *API) clusterStatus(w http.ResponseWriter, r *http.Request) {
+	status, err := a.clusterQuery(r)
+	if err != nil {
+		response.WriteProblem(w, response.ProblemOf(err))
+		return
+	}
+	writeJSON(w, status)
+}
 
-func (s *ClusterStatus) internal() restapi.ClusterStatus {
-	status := restapi.ClusterStatus{Self: s.Self, Digest: s.Digest, Owner: s.Owner, MadeOwner: s.MadeOwner}
-	if s.Members != nil { // JSON tells an empty list from nil
-		status.Members = make([]restapi.MemberStatus, len(s.Members))
+// clusterQuery validates the query of r and returns the status that it asks for.
+func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
+	query := r.URL.Query()
+	name := query.Get("policy")
+	key := query.Get("key")
+	switch {
+	case query.Has("policy") && !query.Has("key"):
+		return ClusterStatus{}, response.Invalid("key", "must be given beside policy: the owner depends on both")
+	case query.Has("key") && name == "":
+		return ClusterStatus{}, response.Invalid("policy", "must be given beside key: the owner depends on both")
+	case query.Has("key"):
+		if err := policy.CheckKey(key); err != nil {
+			return ClusterStatus{}, err
+		}
 	}
-	for i, m := range s.Members {
-		status.Members[i] = restapi.MemberStatus(m)
+	if key != "" {
+		if err := a.policiesFor(name).mayLack(name); err != nil {
+			return ClusterStatus{}, err
+		}
 	}
-	return status
+	status, err := a.cluster(name, key)
+	if err != nil || key == "" {
+		return status, err
+	}
+	status.MadeOwner, err = a.derivedKeyOwner(name, key)
+	return status, err
+}
+
+// derivedKeyOwner returns the owner of the key that the named policy derives from key, or ""
+// if it derives none.
+func (a *API) derivedKeyOwner(policyName, key string) (string, error) {
+	keys, err := a.policiesFor(policyName).LookupKeys(policyName, key)
+	if err != nil || len(keys) < 2 {
+		return "", err
+	}
+	status, err := a.cluster(policyName, keys[1])
+	return status.Owner, err
 }

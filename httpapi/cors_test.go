@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/restapi"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -51,12 +50,12 @@ func TestCORSOnRefusals(t *testing.T) {
 			vary = "Origin"
 		}
 		if c.allowed != "" {
-			exposed = cors.RefusalHeaders
+			exposed = response.RefusalHeaders
 		}
 		for _, door := range frontDoors {
 			for status, node := range refusals {
 				wantResponse(t, door.name+" for "+c.origin, door.send(node, c.origins, "GET", "/a", "Origin", c.origin), status,
-					cors.AllowOrigin, c.allowed, allowCredentials, c.cookies, cors.ExposeHeaders, exposed, "Vary", vary, allowMethods, "")
+					response.AllowOrigin, c.allowed, allowCredentials, c.cookies, response.ExposeHeaders, exposed, "Vary", vary, allowMethods, "")
 			}
 		}
 	}
@@ -67,11 +66,11 @@ func TestCORSOnAdmissions(t *testing.T) {
 	limited := newFake(t, policy.Policy{Name: "api", Match: policy.Match{Path: "/a"}, Limits: bucket("", 5)})
 	for _, door := range frontDoors {
 		wantResponse(t, door.name, door.send(limited, appOnly, "GET", "/a", "Origin", appOrigin), 200,
-			cors.AllowOrigin, "", allowCredentials, "", cors.ExposeHeaders, cors.LimitHeaders, "Vary", "Origin")
+			response.AllowOrigin, "", allowCredentials, "", response.ExposeHeaders, response.LimitHeaders, "Vary", "Origin")
 		wantResponse(t, door.name+", other origin", door.send(limited, appOnly, "GET", "/a", "Origin", "https://other.test"), 200,
-			cors.AllowOrigin, "", cors.ExposeHeaders, "", "Vary", "Origin")
-		wantResponse(t, door.name+", no origin", door.send(limited, appOnly, "GET", "/a"), 200, cors.ExposeHeaders, "", "Vary", "Origin")
-		wantResponse(t, door.name+", no limit", door.send(limited, appOnly, "GET", "/b", "Origin", appOrigin), 200, cors.ExposeHeaders, "", "Vary", "")
+			response.AllowOrigin, "", response.ExposeHeaders, "", "Vary", "Origin")
+		wantResponse(t, door.name+", no origin", door.send(limited, appOnly, "GET", "/a"), 200, response.ExposeHeaders, "", "Vary", "Origin")
+		wantResponse(t, door.name+", no limit", door.send(limited, appOnly, "GET", "/b", "Origin", appOrigin), 200, response.ExposeHeaders, "", "Vary", "")
 	}
 }
 
@@ -80,7 +79,7 @@ func TestCORSExposesEveryHeaderOfADenial(t *testing.T) {
 	node := denying(t, 503, policy.Denial{Headers: []policy.Field{{Name: "x-plan", Value: "free"}}})
 	api := New(Options{Node: node, Fields: Fields{Dialects: []Dialect{IETF, Legacy, X}}, CORSOrigins: appOnly})
 	h := serve(api.Public(), "POST", "/gateway/a", "", "Origin", appOrigin, deny5xxHeader, "429", "Content-Type", "application/grpc-web").Header()
-	readable := append(strings.Split(strings.ToLower(h.Get(cors.ExposeHeaders)), ", "), "cache-control", "content-type", "content-length")
+	readable := append(strings.Split(strings.ToLower(h.Get(response.ExposeHeaders)), ", "), "cache-control", "content-type", "content-length")
 	for name := range h {
 		if name != "Vary" && !strings.HasPrefix(name, "Access-Control-") && !slices.Contains(readable, strings.ToLower(name)) {
 			t.Errorf("%s is not exposed", name)
@@ -103,12 +102,12 @@ func TestDeniedPreflight(t *testing.T) {
 		{"other origin", []string{"https://other.test"}, "GET", "authorization", false},
 		{"no setting", nil, "GET", "authorization", false},
 		{"plain OPTIONS", appOnly, "", "", false},
-		{"too long to repeat", appOnly, "GET", strings.Repeat("a", cors.MaxEchoBytes), false},
+		{"too long to repeat", appOnly, "GET", strings.Repeat("a", response.MaxEchoBytes), false},
 		{"not header names", appOnly, "GET", `"a"`, false},
 	} {
 		for _, door := range frontDoors {
 			w := door.send(denying(t, 0, policy.Denial{}), c.origins, "OPTIONS", "/a",
-				"Origin", appOrigin, cors.RequestMethod, c.method, "Access-Control-Request-Headers", c.names)
+				"Origin", appOrigin, response.RequestMethod, c.method, "Access-Control-Request-Headers", c.names)
 			what := door.name + ", " + c.name
 			status := http.StatusTooManyRequests
 			if !c.approved {
@@ -124,15 +123,15 @@ func TestDeniedPreflight(t *testing.T) {
 	}
 	reached := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a denied preflight reached a handler") })
 	h := Middleware(denying(t, 0, policy.Denial{}), ByHost(), WithCORS(appOrigin), WithDenied(reached))(reached)
-	wantResponse(t, "WithDenied", serve(h, "OPTIONS", "/", "", "Origin", appOrigin, cors.RequestMethod, "PUT"), 204)
+	wantResponse(t, "WithDenied", serve(h, "OPTIONS", "/", "", "Origin", appOrigin, response.RequestMethod, "PUT"), 204)
 }
 
 // ownCORS is an application's CORS layer, which overwrites the headers that it uses.
 func ownCORS(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(cors.AllowOrigin, r.Header.Get("Origin"))
+		w.Header().Set(response.AllowOrigin, r.Header.Get("Origin"))
 		w.Header().Set(allowCredentials, "true")
-		w.Header().Set(cors.ExposeHeaders, "X-Own")
+		w.Header().Set(response.ExposeHeaders, "X-Own")
 		w.Header().Set("Vary", "Accept")
 		next.ServeHTTP(w, r)
 	})
@@ -154,12 +153,12 @@ func TestCORSBesideTheApplicationsLayer(t *testing.T) {
 				"outside": ownCORS(admits(next)), "inside": admits(ownCORS(next)), "inside two": admits(admits(ownCORS(next))),
 			} {
 				wantResponse(t, place+", "+name, serve(h, "GET", "/", "", "Origin", appOrigin), 200,
-					cors.AllowOrigin, appOrigin, allowCredentials, "true", cors.ExposeHeaders, "X-Own, "+cors.LimitHeaders, "Vary", "Accept, Origin")
+					response.AllowOrigin, appOrigin, allowCredentials, "true", response.ExposeHeaders, "X-Own, "+response.LimitHeaders, "Vary", "Accept, Origin")
 			}
 		}
 		denies := Middleware(denying(t, 0, policy.Denial{}), ByHost(), WithCORS(origins...))
 		wantResponse(t, "denied", serve(ownCORS(denies(nothing)), "GET", "/", "", "Origin", appOrigin), 429,
-			cors.AllowOrigin, appOrigin, allowCredentials, "true", cors.ExposeHeaders, "X-Own, "+cors.RefusalHeaders, "Vary", "Accept, Origin")
+			response.AllowOrigin, appOrigin, allowCredentials, "true", response.ExposeHeaders, "X-Own, "+response.RefusalHeaders, "Vary", "Accept, Origin")
 	}
 }
 
@@ -189,13 +188,13 @@ func TestCORSKeepsHijacking(t *testing.T) {
 func TestCORSOpensNoOtherRoute(t *testing.T) {
 	t.Parallel()
 	a := New(Options{Node: denying(t, 0, policy.Denial{}), CORSOrigins: []string{"*", appOrigin}, OpenAdmin: true})
-	for _, r := range a.internal().Routes() {
-		if r.Method == restapi.AnyMethod {
+	for _, r := range a.Routes() {
+		if r.Method == AnyMethod {
 			continue
 		}
 		for _, method := range []string{r.Method, http.MethodOptions} {
-			w := serve(a.Handler(), method, r.Path, `{"key":"a"}`, "Origin", appOrigin, "Sec-Fetch-Site", "cross-site", cors.RequestMethod, r.Method)
-			if w.Header().Get(cors.AllowOrigin) != "" || (method != http.MethodGet && w.Code != 403 && w.Code != 405) {
+			w := serve(a.Handler(), method, r.Path, `{"key":"a"}`, "Origin", appOrigin, "Sec-Fetch-Site", "cross-site", response.RequestMethod, r.Method)
+			if w.Header().Get(response.AllowOrigin) != "" || (method != http.MethodGet && w.Code != 403 && w.Code != 405) {
 				t.Errorf("%s %s: status %d, headers %v", method, r.Path, w.Code, w.Header())
 			}
 		}
@@ -210,7 +209,7 @@ func TestInvalidCORSOrigin(t *testing.T) {
 
 	var log bytes.Buffer
 	a := New(Options{Node: denying(t, 0, policy.Denial{}), CORSOrigins: origins, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	wantResponse(t, "gateway", serve(a.Public(), "GET", "/gateway", "", "Origin", appOrigin), 429, cors.AllowOrigin, "")
+	wantResponse(t, "gateway", serve(a.Public(), "GET", "/gateway", "", "Origin", appOrigin), 429, response.AllowOrigin, "")
 	if !strings.Contains(log.String(), "origin 2") {
 		t.Errorf("logged %q", &log)
 	}

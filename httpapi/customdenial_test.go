@@ -9,11 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/cors"
-	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/problem"
-	"github.com/murmurate/murmurate/internal/web/refusal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -51,7 +48,7 @@ func TestCustomDenialWithoutBody(t *testing.T) {
 	for _, door := range frontDoors {
 		w := door.send(denying(t, 0, deny), appOnly, "GET", "/")
 		wantResponse(t, door.name, w, 429, "Content-Type", "application/json", "Retry-After", "60", "Vary", "Origin | Accept")
-		if p := decoded[problem.Details](t, w); p.Type != refusal.QuotaExceeded {
+		if p := decoded[response.Problem](t, w); p.Type != response.QuotaExceeded {
 			t.Errorf("%s: %+v", door.name, p)
 		}
 	}
@@ -75,7 +72,7 @@ func TestCustomDenialIsNotForOutages(t *testing.T) {
 	n := unreachable(t)
 	n.set = newFake(t, policy.Policy{Name: "api", Limits: bucket("", 5), OnUnreachable: policy.Deny, Deny: ownDenial}).set
 	for _, door := range frontDoors {
-		wantResponse(t, door.name, door.send(n, nil, "GET", "/"), 503, "Content-Type", problem.MediaType, "Link", "")
+		wantResponse(t, door.name, door.send(n, nil, "GET", "/"), 503, "Content-Type", response.ProblemMediaType, "Link", "")
 	}
 }
 
@@ -84,7 +81,7 @@ func TestCustomDenialAgreesWithRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
 		for range 50 {
-			h := serve(Middleware(denying(t, 0, ownDenial), ByHost(), WithJitter(MaxJitter))(nothing), "GET", "/", "").Header()
+			h := serve(Middleware(denying(t, 0, ownDenial), ByHost(), WithJitter(response.MaxJitter))(nothing), "GET", "/", "").Header()
 			if h.Get("X-Wait") != h.Get("Retry-After") {
 				t.Fatalf("headers %v", h)
 			}
@@ -100,7 +97,7 @@ func TestWithDeniedReplacesTheCustomBody(t *testing.T) {
 	h := Middleware(denying(t, 0, ownDenial), ByHost(), WithDenied(own), WithCORS(appOrigin))(nothing)
 	for _, contentType := range []string{"text/plain", "application/grpc"} {
 		w := serve(h, "POST", "/", "", "Origin", appOrigin, "Content-Type", contentType)
-		wantResponse(t, contentType, w, 418, "X-Wait", "7", cors.AllowOrigin, appOrigin, "Content-Type", "", "Grpc-Status", "")
+		wantResponse(t, contentType, w, 418, "X-Wait", "7", response.AllowOrigin, appOrigin, "Content-Type", "", "Grpc-Status", "")
 	}
 }
 
@@ -120,7 +117,7 @@ func TestCustomDenialFollowsThePolicies(t *testing.T) {
 func TestGatewayRepeatsTheBodyForNginx(t *testing.T) {
 	t.Parallel()
 	const detail = `"limit exceeded: api; try again in 7 s"`
-	const document = `{"type":"` + refusal.QuotaExceeded + `","title":"Quota Exceeded","status":429,"detail":` + detail +
+	const document = `{"type":"` + response.QuotaExceeded + `","title":"Quota Exceeded","status":429,"detail":` + detail +
 		`,"violated-policies":["api"],"error":{"message":` + detail + `}}`
 	for body, want := range map[string]string{"Slow\ndown, {{status}}.": "Slow down, 429.", "": document, strings.Repeat("a", 8<<10): ""} {
 		w := serve(New(Options{Node: denying(t, 0, policy.Denial{Body: body}), Fields: bothDialects}).Public(), "GET", "/gateway?deny_status=403", "")
@@ -137,13 +134,13 @@ func TestGatewayHeadersFit(t *testing.T) {
 	p := policy.Policy{Name: strings.Repeat("p", 64), Deny: policy.Denial{
 		Body: "{{path}}", Headers: []policy.Field{{Name: strings.Repeat("n", 450), Value: strings.Repeat("{{path}}", 6)}},
 	}}
-	for i := range limitheader.MaxShown {
+	for i := range response.MaxShown {
 		p.Limits = append(p.Limits, bucket(fmt.Sprintf("l%063d", i), 1_000_000)...)
 	}
 	h := New(Options{Node: denied(t, p), Fields: Fields{Dialects: []Dialect{IETF12, Legacy, X}}, CORSOrigins: appOnly}).Public()
 	for _, contentType := range []string{"text/plain", "application/grpc"} {
 		w := serve(h, "OPTIONS", "/gateway?deny_status=403", "", "X-Forwarded-Uri", strings.Repeat("/a", 4000), "Content-Type", contentType,
-			"Origin", appOrigin, cors.RequestMethod, "PUT", "Access-Control-Request-Headers", strings.Repeat("h", cors.MaxEchoBytes-3))
+			"Origin", appOrigin, response.RequestMethod, "PUT", "Access-Control-Request-Headers", strings.Repeat("h", response.MaxEchoBytes-3))
 		wantResponse(t, contentType, w, 403, allowMethods, "PUT", "Retry-After", "7")
 		var head strings.Builder
 		testkit.Must(t, w.Header().Write(&head))

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -43,7 +43,7 @@ func TestPolicyCanAskForRetries(t *testing.T) {
 func sdkMessage(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	body := decoded[struct {
-		problem.Details
+		response.Problem
 		ForSDKs struct{ Message string } `json:"error"`
 	}](t, w)
 	if body.ForSDKs.Message != body.Detail {
@@ -66,7 +66,7 @@ func TestRefusalsHaveAMessageForSDKs(t *testing.T) {
 	} {
 		for _, door := range frontDoors {
 			w := door.send(c.node, nil, "GET", "/")
-			wantResponse(t, door.name, w, c.status, "Content-Type", problem.MediaType, "X-Should-Retry", "")
+			wantResponse(t, door.name, w, c.status, "Content-Type", response.ProblemMediaType, "X-Should-Retry", "")
 			if got := sdkMessage(t, w); !strings.Contains(got, c.want) {
 				t.Errorf("%s: the message is %q, want %q in it", door.name, got, c.want)
 			}

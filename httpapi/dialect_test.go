@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/limitheader"
+	"github.com/murmurate/murmurate/httpapi/response"
 )
 
 func TestValidateFields(t *testing.T) {
@@ -16,7 +16,7 @@ func TestValidateFields(t *testing.T) {
 		want   string
 	}{
 		{"nothing", Fields{}, ""},
-		{"everything", Fields{Dialects: []Dialect{IETF, Legacy, X, IETF12}, RetryAfterDate: true, Jitter: MaxJitter}, ""},
+		{"everything", Fields{Dialects: []Dialect{IETF, Legacy, X, IETF12}, RetryAfterDate: true, Jitter: response.MaxJitter}, ""},
 		{"none", Fields{Dialects: []Dialect{None}}, ""},
 		{"none beside another, an unknown one, and too much jitter", Fields{Dialects: []Dialect{None, "ieft"}, Jitter: 0.2},
 			`Dialects[0]: "none" stands alone: remove it, or all the others` + "\n" +
@@ -37,11 +37,11 @@ func TestValidateFields(t *testing.T) {
 
 func TestFieldsReachTheHeaderWriter(t *testing.T) {
 	t.Parallel()
-	got := Fields{Dialects: dialects, RetryAfterDate: true, Jitter: MaxJitter}.internal()
-	want := limitheader.Fields{
-		Dialects:       []limitheader.Dialect{limitheader.IETF, limitheader.Legacy, limitheader.X, limitheader.IETF12, limitheader.None},
+	got := Fields{Dialects: []Dialect{IETF, Legacy, X, IETF12, None}, RetryAfterDate: true, Jitter: response.MaxJitter}
+	want := response.Fields{
+		Dialects:       []response.Dialect{response.IETF, response.Legacy, response.X, response.IETF12, response.None},
 		RetryAfterDate: true,
-		Jitter:         limitheader.MaxJitter,
+		Jitter:         response.MaxJitter,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -27,7 +27,7 @@ func TestExplainedCheck(t *testing.T) {
 	w := serve(h, "POST", "/v1/check?explain=1", body, "Authorization", "Bearer t")
 	got := decoded[struct {
 		Allowed bool
-		Explain []explanationJSON
+		Explain []readExplanation
 	}](t, w)
 	if !got.Allowed || len(got.Explain) != 2 {
 		t.Fatalf("%s", w.Body)
@@ -73,8 +73,8 @@ func TestExplainedCheckThatCannotBeDecided(t *testing.T) {
 	w := serve(h, "POST", "/v1/check?explain=1", `{"attributes":{}}`)
 	got := decoded[struct {
 		Allowed *bool
-		Error   problem.Details
-		Explain []explanationJSON
+		Error   response.Problem
+		Explain []readExplanation
 	}](t, w)
 	if w.Code != 200 || got.Allowed != nil || got.Error.Status != 400 || got.Error.Field != "key" || len(got.Explain) != 2 {
 		t.Fatalf("%d %s", w.Code, w.Body)

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/problem"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -181,7 +181,7 @@ func decoded[T any](t *testing.T, w *httptest.ResponseRecorder) T {
 // detail contains the given words.
 func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, field, words string) {
 	t.Helper()
-	p := decoded[problem.Details](t, w)
+	p := decoded[response.Problem](t, w)
 	if w.Code != status || p.Status != status || p.Title != http.StatusText(status) || p.Type != "about:blank" {
 		t.Errorf("got status %d, problem %+v, want status %d", w.Code, p, status)
 	}

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -86,7 +86,7 @@ func TestGatewayAnswers(t *testing.T) {
 					}
 					continue
 				}
-				p := decoded[problem.Details](t, w)
+				p := decoded[response.Problem](t, w)
 				if w.Header().Get("Content-Type") != "application/problem+json" || !strings.HasSuffix(p.Type, c.kind) || p.Status != c.status || len(p.Violated) != 1 {
 					t.Errorf("%s: %q %+v", method, w.Header().Get("Content-Type"), p)
 				}

@@ -1,34 +1,94 @@
 package httpapi
 
 import (
-	"github.com/murmurate/murmurate/internal/web/problem"
-	"github.com/murmurate/murmurate/internal/web/restapi"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/health"
+	"github.com/murmurate/murmurate/httpapi/response"
+	"github.com/murmurate/murmurate/internal/access"
 )
 
-// Readiness reports whether a node should be sent requests.
-type Readiness struct {
-	// Ready is set if the node can decide, even if it is degraded.
-	Ready bool
-	// Alone is set if the node serves without having found the nodes that it was told to join.
-	Alone bool
-	// Conditions are the checks that Ready is based on.
-	Conditions []Condition
-}
-
-// Condition is one readiness check.
-type Condition struct {
-	// Name is short and fixed, such as "joined".
-	Name string `json:"name"`
-	// OK is whether it holds.
-	OK bool `json:"ok"`
-	// Detail optionally describes what is wrong, without repeating Name.
-	Detail string `json:"detail,omitempty"`
-}
-
-func (r *Readiness) internal() restapi.Readiness {
-	ready := restapi.Readiness{Ready: r.Ready, Alone: r.Alone}
+// summaryOf describes r in one line. Failed conditions without a Detail are consequences of
+// those with one, so they are listed only if no condition has one.
+func summaryOf(r Readiness) string {
+	var details, names []string
 	for _, c := range r.Conditions {
-		ready.Conditions = append(ready.Conditions, problem.Condition(c))
+		switch {
+		case c.OK:
+		case c.Detail != "":
+			details = append(details, c.Detail)
+		default:
+			names = append(names, "not "+c.Name)
+		}
 	}
-	return ready
+	if len(details) == 0 {
+		details = names
+	}
+	list := strings.Join(details, "; ")
+	switch {
+	case !r.Ready && list == "":
+		return "not ready"
+	case !r.Ready:
+		return "not ready: " + list
+	case r.Alone:
+		return "alone"
+	case list != "":
+		return "degraded: " + list
+	}
+	return "ready"
 }
+
+// livez serves GET /livez.
+func livez(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, struct {
+		Live bool `json:"live"`
+	}{true})
+}
+
+// readyz serves GET /readyz.
+func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
+	ready := a.ready()
+	if a.mayBeScoped() {
+		ready.Conditions = withoutDetails(ready.Conditions)
+	}
+	var conditions []health.Condition
+	if r.URL.Query().Has("verbose") {
+		conditions = ready.Conditions
+	}
+	if !ready.Ready {
+		p := response.NewProblem(http.StatusServiceUnavailable, summaryOf(ready))
+		p.Conditions = conditions
+		response.WriteProblem(w, p)
+		return
+	}
+	writeJSON(w, struct {
+		Ready      bool               `json:"ready"`
+		Detail     string             `json:"detail"`
+		Conditions []health.Condition `json:"conditions,omitempty"`
+	}{true, summaryOf(ready), conditions})
+}
+
+// mayBeScoped reports whether the caller has a scope, or could have left out a token that has one.
+func (a *API) mayBeScoped() bool {
+	if a.isAnonymous() {
+		return slices.ContainsFunc(a.tokens.Callers(), func(c *access.Caller) bool { return c.Scope != nil })
+	}
+	return a.caller.Scope != nil
+}
+
+// withoutDetails returns only the names and states of the conditions. A detail can name any team's policy or file.
+func withoutDetails(conditions []health.Condition) []health.Condition {
+	conditions = slices.Clone(conditions)
+	for i := range conditions {
+		conditions[i].Detail = ""
+	}
+	return conditions
+}
+
+// Readiness reports whether a node should be sent requests.
+type Readiness = health.Readiness
+
+// Condition is one check of a [Readiness].
+type Condition = health.Condition

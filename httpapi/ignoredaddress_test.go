@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/httpapi/request"
 )
 
 // A gateway is believed about who has connected to it, and only a trusted proxy about anyone else.
@@ -52,7 +52,7 @@ func TestAddressBehindAGateway(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/gateway", nil)
 		r.RemoteAddr = c.peer
 		r.Header = c.header
-		if got := requestattr.NewOriginal(r, "/gateway", client.internal()).Addr(); got.String() != c.client {
+		if got := request.NewOriginal(r, "/gateway", client).Addr(); got.String() != c.client {
 			t.Errorf("%s: the client is %v", c.why, got)
 		}
 		h.ServeHTTP(httptest.NewRecorder(), r)

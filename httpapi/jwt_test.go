@@ -16,8 +16,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
+	"github.com/murmurate/murmurate/httpapi/request"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -80,7 +80,7 @@ func TestWhereTheTokenIs(t *testing.T) {
 		{"two cookies", "", "session", http.Header{"Cookie": {"session=" + ana + "; session=" + bob}}, "", errSeveralTokens},
 	} {
 		j := newTestJWT(t, jwtclaims.Options{Secret: jwtSecret, Header: tt.header, Cookie: tt.cookie})
-		for _, claims := range []policy.Claims{claimsOf(t, j, tt.sent), &requestattr.Original{Gateway: &http.Request{Header: tt.sent}, JWT: newTokenSource(j)}} {
+		for _, claims := range []policy.Claims{claimsOf(t, j, tt.sent), &request.Original{Gateway: &http.Request{Header: tt.sent}, JWT: newTokenSource(j)}} {
 			if got, verified, err := claims.Claim("sub"); got != tt.want || verified != (got != "") || fmt.Sprint(err) != fmt.Sprint(tt.err) {
 				t.Errorf("%s, %T: got %q, verified %v, %v", tt.why, claims, got, verified, err)
 			}
@@ -147,7 +147,7 @@ func TestRemoteKeys(t *testing.T) {
 		o := jwtclaims.Options{JWKSURL: "https://localhost/keys", Transport: s}
 		start := time.Now()
 		j := newTestJWT(t, o)
-		_, _, err := (&requestattr.Original{Gateway: &http.Request{Header: h}, JWT: newTokenSource(j)}).Claim("sub")
+		_, _, err := (&request.Original{Gateway: &http.Request{Header: h}, JWT: newTokenSource(j)}).Claim("sub")
 		if !errors.Is(err, policy.ErrCannotVerify) || time.Since(start) >= defaultGatewayWait {
 			t.Errorf("a gateway got %v after %v", err, time.Since(start))
 		}

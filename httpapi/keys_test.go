@@ -64,7 +64,7 @@ func TestDerivedKeys(t *testing.T) {
 	fp := func(key string) string {
 		t.Helper()
 		r := decoded[struct {
-			Explain []explanationJSON `json:"explain"`
+			Explain []readExplanation `json:"explain"`
 		}](t, serve(h, "POST", "/v1/check?explain=1", `{"attributes":{"path":"/v1/x","headers":{"X-Api-Key":"`+key+`"}},"peek":true}`))
 		return r.Explain[1].Key
 	}

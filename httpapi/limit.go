@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/web/middleware"
-	"github.com/murmurate/murmurate/internal/web/requestattr"
-	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/httpapi/internal/middleware"
+	"github.com/murmurate/murmurate/httpapi/request"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/policy/routelimit"
 )
@@ -88,7 +88,7 @@ type rateLimit struct {
 	*middleware.Limiter
 	limit       limitSettings
 	scope       *routescope.Scope
-	routerParts []requestattr.RouterPart
+	routerParts []request.RouterPart
 	inline      routelimit.Limit // without WithName, each route has a copy with its own name
 
 	// These fields are unused with WithName.
@@ -120,12 +120,12 @@ func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misus
 	}
 	l.inline = l.rate.Limit(cmp.Or(s.limit.name, "limit"))
 
-	key := ByClientAddress((*ClientAddress)(s.address))
+	key := ByClientAddress(s.address)
 	if s.limit.key != nil {
 		key = *s.limit.key
-		key.internal().FallBackToAddress()
+		key.FallBackToAddress()
 	}
-	l.routerParts = key.internal().RouterParts()
+	l.routerParts = key.RouterParts()
 	l.limit = s.limit
 	l.Limiter = newMiddleware(node, key, &s)
 	return l, l.Misuse

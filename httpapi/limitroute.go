@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/web/middleware"
-	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/httpapi/internal/middleware"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/policy/routelimit"
 )
 

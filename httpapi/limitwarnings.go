@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/routescope"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 )
 
 // warnerOf returns a function that logs a warning, unless middleware of the same node has done so recently.

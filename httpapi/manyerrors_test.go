@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 )
 
 func overrideWithBadLimits(n int) string {
@@ -31,13 +31,13 @@ func TestListsOfErrorsAreBounded(t *testing.T) {
 		`{` + unknown + `}`:              "further errors are not listed",
 		`{"limits":[{` + unknown + `}]}`: "further errors are not listed",
 	} {
-		var p problem.Details
+		var p response.Problem
 		w := serve(h, http.MethodPut, "/v1/overrides/api/k", body)
 		if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil || w.Code != 400 || len(p.Errors) > 100 || !strings.Contains(p.Detail, want) {
 			t.Errorf("%.30s: status %d with %d errors: %.200s", body, w.Code, len(p.Errors), p.Detail)
 		}
 	}
-	if p := problem.Of(errors.Join(slices.Repeat([]error{problem.Invalid("f", "is wrong")}, 3000)...)); len(p.Errors) != 100 {
+	if p := response.ProblemOf(errors.Join(slices.Repeat([]error{response.Invalid("f", "is wrong")}, 3000)...)); len(p.Errors) != 100 {
 		t.Errorf("a problem lists %d of 3,000 errors", len(p.Errors))
 	}
 }

@@ -6,9 +6,8 @@ import (
 	"net/http"
 	"reflect"
 
-	"github.com/murmurate/murmurate/internal/web/limitheader"
-	"github.com/murmurate/murmurate/internal/web/middleware"
-	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/httpapi/internal/middleware"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -100,7 +99,7 @@ const nilNodeMessage = "the node is nil; was the error of murmurate.Start looked
 
 // newMiddleware validates its arguments. It stores any error in the result's Misuse.
 func newMiddleware(node Checker, key Key, s *settings) *middleware.Limiter {
-	noteWideProxies(node, s.address, key.internal().ClientAddress())
+	noteWideProxies(node, s.address, key.ClientAddress())
 	return middleware.New(middleware.Config{
 		Node:          node,
 		Misuse:        middlewareMisuse(node, key, s),
@@ -112,7 +111,7 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware.Limiter {
 		Rate:          s.limit.rate,
 		FailureMode:   s.mode,
 		SlotWait:      s.wait,
-		Key:           requestattr.Key(key),
+		Key:           key,
 		Address:       s.addressFor(key),
 		Attributes:    s.attr,
 		JWT:           s.readers.jwt,
@@ -123,7 +122,7 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware.Limiter {
 		CostsAfter:    s.costs.after,
 		ReportedCosts: s.costs.reported,
 		NoEstimate:    s.noEstimate,
-		Headers:       limitheader.NewWriter(s.fields.internal()),
+		Headers:       response.NewHeaderWriter(s.fields),
 		CORS:          s.cors,
 		Denied:        s.denied,
 	})
@@ -134,7 +133,7 @@ func middlewareMisuse(node Checker, key Key, s *settings) string {
 	if isNil(node) {
 		return nilNodeMessage
 	}
-	if misuse := cmp.Or(key.internal().Validate(), s.misuse(), s.costs.misuse(s, node)); misuse != "" {
+	if misuse := cmp.Or(key.Validate(), s.misuse(), s.costs.misuse(s, node)); misuse != "" {
 		return misuse
 	}
 	if _, settles := node.(Settler); s.after != nil && !settles {

@@ -11,8 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
-	"github.com/murmurate/murmurate/internal/web/refusal"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -97,11 +96,11 @@ func TestFailureModes(t *testing.T) {
 		kind   string
 	}{
 		{"a share admits", policy.Local, limiter.Result{Allowed: true, Source: limiter.SourceShare, Limit: 6, Remaining: 5}, http.StatusOK, ""},
-		{"a share denies", policy.Local, limiter.Result{Source: limiter.SourceShare, Limit: 6, RetryAfter: 1e9}, http.StatusTooManyRequests, refusal.ReducedCapacity},
-		{"no room to count", policy.Local, closed, http.StatusTooManyRequests, refusal.ReducedCapacity},
+		{"a share denies", policy.Local, limiter.Result{Source: limiter.SourceShare, Limit: 6, RetryAfter: 1e9}, http.StatusTooManyRequests, response.ReducedCapacity},
+		{"no room to count", policy.Local, closed, http.StatusTooManyRequests, response.ReducedCapacity},
 		{"open", policy.Allow, limiter.Result{Allowed: true, Source: limiter.SourceFailOpen, Limit: 20}, http.StatusOK, ""},
-		{"closed", policy.Deny, closed, http.StatusServiceUnavailable, refusal.ReducedCapacity},
-		{"counted after all", policy.Deny, limiter.Result{Limit: 20, RetryAfter: 1e9}, http.StatusTooManyRequests, refusal.QuotaExceeded},
+		{"closed", policy.Deny, closed, http.StatusServiceUnavailable, response.ReducedCapacity},
+		{"counted after all", policy.Deny, limiter.Result{Limit: 20, RetryAfter: 1e9}, http.StatusTooManyRequests, response.QuotaExceeded},
 	}
 	for _, tt := range tests {
 		t.Run(tt.why, func(t *testing.T) {
@@ -120,7 +119,7 @@ func TestFailureModes(t *testing.T) {
 			if reached {
 				return
 			}
-			if p := decoded[problem.Details](t, w); p.Type != tt.kind || p.Status != tt.status {
+			if p := decoded[response.Problem](t, w); p.Type != tt.kind || p.Status != tt.status {
 				t.Errorf("got %+v, want type %s", p, tt.kind)
 			}
 			if got := w.Header().Get("Retry-After"); got != "1" {

@@ -10,7 +10,6 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/restapi"
 )
 
 // described is the document that the API serves. closed makes its objects
@@ -68,14 +67,14 @@ func withEveryRoute(t *testing.T) *API {
 func TestOpenAPIHasTheRoutes(t *testing.T) {
 	t.Parallel()
 	var served, told []string
-	for _, r := range append(withEveryRoute(t).internal().Routes(), restapi.Route{Method: "GET", Path: "/"}) {
+	for _, r := range append(withEveryRoute(t).Routes(), Route{Method: "GET", Path: "/"}) {
 		path := strings.NewReplacer("...}", "}", "/*", "/{path}").Replace(r.Path)
 		served = append(served, r.Method+" "+path)
 	}
 	for path, item := range described(t, false).Paths.Map() {
 		for method := range item.Operations() {
 			if item.Extensions[anyMethodField] != nil {
-				method = restapi.AnyMethod
+				method = AnyMethod
 			}
 			told = append(told, method+" "+path)
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/restapi"
+	"github.com/murmurate/murmurate/internal/access"
 )
 
 // accessCalls are the refusals that all routes have in common. Since they come
@@ -13,13 +13,13 @@ import (
 func accessCalls(t *testing.T) []apiCall {
 	t.Helper()
 	a := withEveryRoute(t)
-	a.SetTokens([]string{adminToken}, []string{"check"})
+	a.SetTokens(access.ShortForms([]string{adminToken}, []string{"check"}))
 	h := a.Handler()
 	concrete := strings.NewReplacer("{policy}", "api", "{key...}", "k", "{id}", "n2", "{origin}", "redis", "{profile...}", "heap", "*", "x")
 	var calls []apiCall
-	for _, r := range append(a.internal().Routes(), restapi.Route{Method: "GET", Path: "/"}) {
+	for _, r := range append(a.Routes(), Route{Method: "GET", Path: "/"}) {
 		hasBody := r.Method == http.MethodPost || r.Method == http.MethodPut
-		method := strings.Replace(r.Method, restapi.AnyMethod, "GET", 1)
+		method := strings.Replace(r.Method, AnyMethod, "GET", 1)
 		add := func(status int, header ...string) {
 			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.Path), status: status, header: header, refused: hasBody || r.Path == usagePath})
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -85,7 +85,7 @@ func TestOpenAPIAllowsTheBodiesThatANodeAccepts(t *testing.T) {
 
 // accepts reports whether a node had no objection to a body. A denial is no objection.
 func accepts(answer *httptest.ResponseRecorder) bool {
-	return answer.Code != http.StatusBadRequest || answer.Header().Get("Content-Type") != problem.MediaType
+	return answer.Code != http.StatusBadRequest || answer.Header().Get("Content-Type") != response.ProblemMediaType
 }
 
 func allows(t *testing.T, schema *openapi3.Schema, body string) bool {

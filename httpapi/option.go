@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/cors"
+	"github.com/murmurate/murmurate/httpapi/request"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -19,7 +19,7 @@ type settings struct {
 	hasPolicy  bool // WithPolicy was given
 	policy     string
 	hasAddress bool // WithClientAddress was given
-	address    *clientaddr.Finder
+	address    *request.ClientAddress
 	proxiesErr error
 	attr       func(r *http.Request, name string) string
 	cost       func(*http.Request) int64
@@ -27,7 +27,7 @@ type settings struct {
 	noEstimate bool // WithoutEstimate was given
 	skip       func(*http.Request) bool
 	denied     http.Handler
-	cors       *cors.Origins
+	cors       *response.Origins
 	corsErr    error
 	mode       *policy.Unreachable
 	wait       time.Duration // for a slot
@@ -42,7 +42,7 @@ type settings struct {
 // newSettings applies opts to the defaults.
 func newSettings(opts []Option) settings {
 	s := settings{
-		address: clientaddr.Default,
+		address: request.DefaultClientAddress,
 		fields:  Fields{Dialects: []Dialect{IETF12, Legacy}},
 		log:     slog.New(slog.DiscardHandler),
 	}
@@ -102,7 +102,7 @@ func WithPolicy(name string) Option {
 func WithClientAddress(a *ClientAddress) Option {
 	return func(s *settings) {
 		s.hasAddress = true
-		s.address = a.internal()
+		s.address = a
 	}
 }
 
@@ -125,7 +125,7 @@ func WithTrustedProxies(proxies ...string) Option {
 	address, err := NewClientAddress(ClientAddressOptions{TrustedProxies: listed})
 	return func(s *settings) {
 		s.hasAddress = true
-		s.address = address.internal()
+		s.address = address
 		s.proxiesErr = err
 	}
 }
@@ -208,7 +208,7 @@ func WithDenied(h http.Handler) Option {
 // For these origins the handler gets a wrapped ResponseWriter, as described at
 // [WithCostAfter]. Each of several nested middlewares needs the option.
 func WithCORS(origins ...string) Option {
-	c, err := cors.New(origins)
+	c, err := response.NewOrigins(origins)
 	return func(s *settings) {
 		s.cors = c
 		s.corsErr = err

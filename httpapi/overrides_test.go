@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/problem"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -111,10 +111,10 @@ func TestInvalidOverrides(t *testing.T) {
 		{"api/", `{"blocked":true}`, 400, `key: must not be empty`},
 	} {
 		w := serve(h, "PUT", "/v1/overrides/"+c.path, c.body)
-		p := decoded[problem.Details](t, w)
+		p := decoded[response.Problem](t, w)
 		faults := p.Errors
 		if len(faults) == 0 {
-			faults = []problem.FieldError{{Field: p.Field, Detail: strings.TrimPrefix(strings.TrimPrefix(p.Detail, "the body "), p.Field+": ")}}
+			faults = []response.FieldError{{Field: p.Field, Detail: strings.TrimPrefix(strings.TrimPrefix(p.Detail, "the body "), p.Field+": ")}}
 		}
 		want := strings.Split(c.want, "\n")
 		if w.Code != c.status || len(faults) != len(want) || p.Field != faults[0].Field {

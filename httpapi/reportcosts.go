@@ -3,7 +3,7 @@ package httpapi
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/web/middleware"
+	"github.com/murmurate/murmurate/httpapi/internal/middleware"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/murmurate/murmurate/httpapi/request"
 	"github.com/murmurate/murmurate/internal/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/requestattr"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -21,9 +21,7 @@ import (
 // A client that can choose the value freely, such as an unverified header or an invented
 // method, gets as many counters as it likes. Limit by something that the application
 // authenticates, or by [ByClientAddress].
-type Key requestattr.Key
-
-func (k *Key) internal() *requestattr.Key { return (*requestattr.Key)(k) }
+type Key = request.Key
 
 // ByHeader keys requests by the named header. The name is case-insensitive. A header that is
 // repeated with different values counts as missing, because the application could use any of
@@ -32,12 +30,12 @@ func (k *Key) internal() *requestattr.Key { return (*requestattr.Key)(k) }
 func ByHeader(name string) Key {
 	switch {
 	case !httpsyntax.IsToken(name):
-		return invalidKey("ByHeader needs the name of a header field, such as X-Api-Key")
+		return request.InvalidKey("ByHeader needs the name of a header field, such as X-Api-Key")
 	case strings.EqualFold(name, "Host"):
-		return invalidKey("ByHeader does not see the Host field, which net/http takes out of the header; use ByHost")
+		return request.InvalidKey("ByHeader does not see the Host field, which net/http takes out of the header; use ByHost")
 	}
 	canonical := http.CanonicalHeaderKey(name)
-	return singlePartKey(policy.KeyHeader, strings.ToLower(name), func(r *http.Request) string {
+	return request.PartKey(policy.KeyHeader, strings.ToLower(name), func(r *http.Request) string {
 		return commonValue(r.Header[canonical])
 	})
 }
@@ -46,9 +44,9 @@ func ByHeader(name string) Key {
 // repeated with different values counts as missing.
 func ByCookie(name string) Key {
 	if !httpsyntax.IsToken(name) {
-		return invalidKey("ByCookie needs the name of a cookie, such as session")
+		return request.InvalidKey("ByCookie needs the name of a cookie, such as session")
 	}
-	return singlePartKey(policy.KeyCookie, name, func(r *http.Request) string {
+	return request.PartKey(policy.KeyCookie, name, func(r *http.Request) string {
 		var values []string
 		for _, line := range r.Header["Cookie"] {
 			values = httpsyntax.AppendCookies(values, line, name)
@@ -77,26 +75,26 @@ func commonValue(values []string) string {
 // Outside it, every request lacks the key.
 func ByPathValue(name string) Key {
 	if name == "" {
-		return invalidKey("ByPathValue needs the name of a wildcard, such as tenant for /{tenant}/orders")
+		return request.InvalidKey("ByPathValue needs the name of a wildcard, such as tenant for /{tenant}/orders")
 	}
-	return singlePartKey(policy.KeyPath, name, func(r *http.Request) string { return r.PathValue(name) })
+	return request.PartKey(policy.KeyPath, name, func(r *http.Request) string { return r.PathValue(name) })
 }
 
 // ByPattern keys requests by their route's pattern ([http.Request.Pattern]), so that each
 // route has one counter for all clients. Use [Join] to count each client separately. As for
 // [ByPathValue], the middleware must be inside the router.
 func ByPattern() Key {
-	return singlePartKey(policy.KeyPattern, "", func(r *http.Request) string { return r.Pattern })
+	return request.PartKey(policy.KeyPattern, "", func(r *http.Request) string { return r.Pattern })
 }
 
 // ByMethod keys requests by their method, including nonstandard ones. HEAD counts as GET.
 func ByMethod() Key {
-	return singlePartKey(policy.KeyMethod, "", func(r *http.Request) string { return r.Method })
+	return request.PartKey(policy.KeyMethod, "", func(r *http.Request) string { return r.Method })
 }
 
 // ByHost keys requests by their host, in lower case and without the port.
 func ByHost() Key {
-	return singlePartKey(policy.KeyHost, "", func(r *http.Request) string {
+	return request.PartKey(policy.KeyHost, "", func(r *http.Request) string {
 		host := strings.ToLower(r.Host)
 		if name, _, err := net.SplitHostPort(host); err == nil {
 			host = name
@@ -109,9 +107,9 @@ func ByHost() Key {
 // not be nil, because there is no safe default for which proxies to trust.
 func ByClientAddress(a *ClientAddress) Key {
 	if a == nil {
-		return invalidKey("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
+		return request.InvalidKey("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
 	}
-	return Key(requestattr.AddressKey(a.internal()))
+	return request.AddressKey(a)
 }
 
 // ByFunc keys requests by what f returns, such as the authenticated user. f must be safe for
@@ -123,18 +121,18 @@ func ByClientAddress(a *ClientAddress) Key {
 // any other.
 func ByFunc(f func(*http.Request) string) Key {
 	if f == nil {
-		return invalidKey("ByFunc needs a function")
+		return request.InvalidKey("ByFunc needs a function")
 	}
-	return singlePartKey(policy.KeyFunc, "", f)
+	return request.PartKey(policy.KeyFunc, "", f)
 }
 
 // Join keys requests by all of keys, so that each combination has its own counter. "a_b" with
 // "c" differs from "a" with "b_c".
 func Join(keys ...Key) Key {
 	if misuse := firstMisuse("Join", keys); misuse != "" {
-		return invalidKey(misuse)
+		return request.InvalidKey(misuse)
 	}
-	return Key(requestattr.JoinedKey(internalKeys(keys)))
+	return request.JoinedKey(keys)
 }
 
 // FirstOf keys requests by the first of keys that they have, such as an API key or else the
@@ -142,27 +140,10 @@ func Join(keys ...Key) Key {
 // of keys counts as lacking the last.
 func FirstOf(keys ...Key) Key {
 	if misuse := firstMisuse("FirstOf", keys); misuse != "" {
-		return invalidKey(misuse)
+		return request.InvalidKey(misuse)
 	}
-	return Key(requestattr.FirstKey(internalKeys(keys)))
+	return request.FirstKey(keys)
 }
-
-// internalKeys returns a converted copy of keys.
-func internalKeys(keys []Key) []requestattr.Key {
-	converted := make([]requestattr.Key, len(keys))
-	for i, k := range keys {
-		converted[i] = requestattr.Key(k)
-	}
-	return converted
-}
-
-// singlePartKey returns a Key that has one part.
-func singlePartKey(kind policy.KeyKind, name string, value func(*http.Request) string) Key {
-	return Key(requestattr.PartKey(kind, name, value))
-}
-
-// invalidKey returns a Key that makes a middleware report misuse.
-func invalidKey(misuse string) Key { return Key(requestattr.InvalidKey(misuse)) }
 
 // firstMisuse describes the first invalid one of keys, or returns "". maker is the name of the
 // function that combines them.
@@ -171,7 +152,7 @@ func firstMisuse(maker string, keys []Key) string {
 		return maker + " needs at least one key"
 	}
 	for i := range keys {
-		if misuse := keys[i].internal().Validate(); misuse != "" {
+		if misuse := keys[i].Validate(); misuse != "" {
 			return misuse
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/httpapi/request"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -69,12 +69,12 @@ func TestKeys(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.why, func(t *testing.T) {
 			t.Parallel()
-			if fault := tt.key.internal().Validate(); fault != "" {
+			if fault := tt.key.Validate(); fault != "" {
 				t.Fatal(fault)
 			}
 			r := ordinary()
 			for range 2 { // and again: no key keeps anything of a request
-				if got := tt.key.of(r); got != tt.want {
+				if got := keyFrom(tt.key, r); got != tt.want {
 					t.Errorf("got %q, want %q", got, tt.want)
 				}
 			}
@@ -123,10 +123,10 @@ func TestJoinKeepsItsKeys(t *testing.T) {
 	either := FirstOf(keys...)
 	keys[0] = ByPattern()
 	keys[1] = Key{}
-	if got := both.of(ordinary()); got != "method=PUT&host=api.example" {
+	if got := keyFrom(both, ordinary()); got != "method=PUT&host=api.example" {
 		t.Error(got)
 	}
-	if got := either.of(ordinary()); got != "method=PUT" {
+	if got := keyFrom(either, ordinary()); got != "method=PUT" {
 		t.Error(got)
 	}
 }
@@ -216,8 +216,8 @@ func TestKeysOfOptions(t *testing.T) {
 	}
 }
 
-func (k *Key) of(r *http.Request) string {
-	key, _ := k.internal().Spellings(&requestattr.Attributes{Request: r})
+func keyFrom(k Key, r *http.Request) string {
+	key, _ := k.Spellings(&request.Attributes{Request: r})
 	return key
 }
 
@@ -227,7 +227,7 @@ func TestEquivalentRequestsShareAKey(t *testing.T) {
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodHead, "/", nil)
 	r.Header.Set("Authorization", "bearer  k")
 	r.Header.Set("Cookie", `a=b; id=j:{"ü"}`)
-	got, former := key.internal().Spellings(&requestattr.Attributes{Request: r})
+	got, former := key.Spellings(&request.Attributes{Request: r})
 	if want := `header:authorization=Bearer k&method=GET&cookie:id=j:{"ü"}`; got != want {
 		t.Errorf("key %q, want %q", got, want)
 	}

@@ -3,10 +3,8 @@ package httpapi
 import (
 	"errors"
 	"net/http"
-	"time"
 
-	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/requestattr"
+	"github.com/murmurate/murmurate/httpapi/request"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -14,7 +12,7 @@ const maxBodyLimit = 64 << 20
 
 // requestReaders holds a middleware's settings for reading tokens and bodies.
 type requestReaders struct {
-	jwt          *requestattr.TokenSource
+	jwt          *request.TokenSource
 	bodyLimit    int32 // 0: the default
 	nilJWT       bool
 	badBodyLimit bool
@@ -31,20 +29,15 @@ func (r *requestReaders) misuse() string {
 	return ""
 }
 
-// TokenVerifier verifies the tokens of requests, for policies that use jwt:CLAIM.
-// A *jwtclaims.Verifier is one. It must be safe for concurrent use.
-type TokenVerifier interface {
-	// VerifyToken returns the claims of the request's token, or nil if it has none. It may
-	// wait up to maxWait for the issuer's keys. Its errors are those of [policy.Claims].
-	VerifyToken(request policy.Attributes, maxWait time.Duration) (policy.Claims, error)
-}
+// TokenVerifier verifies the JSON Web Tokens of requests. A *jwtclaims.Verifier is one.
+type TokenVerifier = request.TokenVerifier
 
 // newTokenSource returns a source that verifies with v, or nil if v is nil or a nil pointer.
-func newTokenSource(v TokenVerifier) *requestattr.TokenSource {
+func newTokenSource(v TokenVerifier) *request.TokenSource {
 	if isNil(v) {
 		return nil
 	}
-	return &requestattr.TokenSource{Verifier: v}
+	return &request.TokenSource{Verifier: v}
 }
 
 // WithJWT verifies tokens with v, for policies that use jwt:CLAIM. A request with an
@@ -79,14 +72,14 @@ func AttributesOf(r *http.Request, opts ...Option) (policy.Attributes, error) {
 }
 
 // addressFor returns how a middleware with these settings and key finds the client's address.
-func (s *settings) addressFor(key Key) *clientaddr.Finder {
-	if own := key.internal().ClientAddress(); own != nil && !s.hasAddress {
+func (s *settings) addressFor(key Key) *request.ClientAddress {
+	if own := key.ClientAddress(); own != nil && !s.hasAddress {
 		return own
 	}
 	return s.address
 }
 
 // attributesOf returns r as a middleware with these settings reads it.
-func (s *settings) attributesOf(r *http.Request) *requestattr.Attributes {
-	return &requestattr.Attributes{Request: r, Address: s.address, Custom: s.attr, JWT: s.readers.jwt, BodyLimit: s.readers.bodyLimit}
+func (s *settings) attributesOf(r *http.Request) *request.Attributes {
+	return &request.Attributes{Request: r, Address: s.address, Custom: s.attr, JWT: s.readers.jwt, BodyLimit: s.readers.bodyLimit}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/access"
 	"github.com/murmurate/murmurate/internal/activity/topkeys"
 )
 
@@ -25,7 +26,7 @@ func (adminFake) TopKeys(_ context.Context, q topkeys.Query) topkeys.Report {
 func topCalls(t *testing.T) []apiCall {
 	t.Helper()
 	a := withEveryRoute(t)
-	a.SetTokens([]string{adminToken}, nil)
+	a.SetTokens(access.ShortForms([]string{adminToken}, nil))
 	h := a.Handler()
 	call := func(query string, status int) apiCall { return get(h, topPath+query, status, withToken...) }
 	return []apiCall{

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/pacer"
+	"github.com/murmurate/murmurate/httpapi/internal/pacer"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -20,7 +20,7 @@ func Usage(node Checker, r *http.Request, key Key, opts ...Option) (policy.Decis
 		return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, nilNodeMessage)
 	}
 	s := newSettings(opts)
-	for _, misuse := range [...]string{key.internal().Validate(), s.misuse()} {
+	for _, misuse := range [...]string{key.Validate(), s.misuse()} {
 		if misuse != "" {
 			return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, misuse)
 		}
@@ -28,6 +28,6 @@ func Usage(node Checker, r *http.Request, key Key, opts ...Option) (policy.Decis
 	a := s.attributesOf(r)
 	a.Address = s.addressFor(key)
 	peek := policy.Request{Policy: s.policy, Attributes: a, OnUnreachable: s.mode, Peek: true}
-	peek.DefaultKey, peek.FormerKey = key.internal().Spellings(a)
+	peek.DefaultKey, peek.FormerKey = key.Spellings(a)
 	return node.Check(r.Context(), peek)
 }

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -54,7 +54,7 @@ func TestFailedCSVDoesNotLookComplete(t *testing.T) {
 	}))
 	defer server.Close()
 	body, err := download(t, server.Client(), server.URL+"/v1/usage?policy=api&format=csv")
-	if err == nil || !strings.Contains(body, "acme") || !strings.HasSuffix(body, usagelist.CSVIncomplete) {
+	if err == nil || !strings.Contains(body, "acme") || !strings.HasSuffix(body, wire.CSVIncomplete) {
 		t.Errorf("got %q, %v", body, err)
 	}
 }

@@ -1,14 +1,14 @@
 package httpapi
 
 import (
+	"github.com/murmurate/murmurate/httpapi/request"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/internal/doctor"
-	"github.com/murmurate/murmurate/internal/web/clientaddr"
-	"github.com/murmurate/murmurate/internal/web/routescope"
 )
 
 // noteWideProxies lets `murmurate doctor` report it if one of finders trusts too wide a network.
 // A node cannot see the options of its middleware in any other way. Any argument may be nil.
-func noteWideProxies(node any, finders ...*clientaddr.Finder) {
+func noteWideProxies(node any, finders ...*request.ClientAddress) {
 	var found []doctor.Finding
 	for _, f := range finders {
 		if f != nil {

@@ -52,7 +52,7 @@ func TestDashboardCanTellBucketsByName(t *testing.T) {
 	t.Parallel()
 	for _, a := range limiter.Algorithms() {
 		if strings.HasSuffix(a.String(), "_bucket") != a.Properties().Bucket {
-			t.Errorf("internal/monitor/dashboard/static/parts/actions.js offers a burst if a name ends in _bucket, which is wrong for %v", a)
+			t.Errorf("observe/dashboard/static/parts/actions.js offers a burst if a name ends in _bucket, which is wrong for %v", a)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestFilesListEveryAlgorithm(t *testing.T) {
 			except: []limiter.Algorithm{limiter.Concurrency, limiter.Quota},
 		},
 		{
-			file: "testcluster/scenario/random.go", pattern: `Sprintf\("\w+ %s `, remedy: "give it a policy in generator.policies",
+			file: "integration/scenario/random.go", pattern: `Sprintf\("\w+ %s `, remedy: "give it a policy in generator.policies",
 			// The scenarios take no leases, and random_throttled.go has the quota.
 			except: []limiter.Algorithm{limiter.Concurrency, limiter.Quota},
 		},

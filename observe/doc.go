@@ -8,4 +8,7 @@
 //
 // The number of series is bounded whatever is configured or sent, and a rate-limit key
 // is never a label. docs/reference/metrics.md lists the metrics and the bounds.
+//
+// The dashboard reads the same counters through a [Tap], and the Redis and Envoy listeners add their
+// series with [Metrics.Export].
 package observe

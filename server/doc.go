@@ -11,6 +11,9 @@
 // The listeners for Redis clients and for Envoy (redis.listen and grpc.listen) are linked
 // only into programs that import packages server/redis and server/envoy.
 //
+// Start opens the listeners (endpoint.go, services.go), starts the node (metrics.go) and then
+// serves the API (api.go). reload.go applies a changed configuration, and drain.go stops the parts.
+//
 // Only [Server.Serve] handles signals. The package does not tune the garbage collector or register
 // anything globally. It links viper and the Prometheus client; a program that needs neither
 // can use [murmurate.Start] and package httpapi directly.

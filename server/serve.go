@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/web/graceful"
+	"github.com/murmurate/murmurate/internal/graceful"
 )
 
 // Serve runs the program's own HTTP server until SIGINT or SIGTERM, as [murmurate.Node.Serve]

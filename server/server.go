@@ -5,12 +5,23 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/config/diff"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/serve/daemon"
+	"github.com/murmurate/murmurate/httpapi/jwtclaims"
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
+	"github.com/murmurate/murmurate/internal/node"
+	"github.com/murmurate/murmurate/observe"
+	"github.com/murmurate/murmurate/observe/dashboard"
+	"github.com/murmurate/murmurate/observe/tracing"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/server/webhook"
 )
 
 // Options says where the configuration comes from. The zero value runs the default
@@ -63,9 +74,50 @@ type Options struct {
 
 // Server is a node with its configuration, HTTP API and metrics. Its methods are safe
 // for concurrent use.
-type Server daemon.Server
+type Server struct {
+	options Options
+	cfg     *config.Config // the settings at the start; some change only with a restart
+	log     *slog.Logger
+	level   slog.LevelVar
 
-func (s *Server) impl() *daemon.Server { return (*daemon.Server)(s) }
+	node    *murmurate.Node
+	metrics *observe.Metrics
+	top     *topkeys.Recorder
+	webhook *webhook.Router
+	tracer  *tracing.Tracer // nil: tracing is off
+	client  *httpapi.ClientAddress
+	jwt     jwtclaims.Verifier
+	apis    []*httpapi.API
+	handler http.Handler
+
+	sendsNoWebhooks bool // see WithoutWebhooks
+
+	activity     *dashboard.Service
+	demoControls atomic.Pointer[http.Handler] // nil outside the demo
+
+	certificates *certificates // nil: plain HTTP
+	front        *front
+	http         *endpoint // nil with NoListen
+	admin        *endpoint // the same as http without http.admin_listen
+	services     []*service
+	rules        RuleService // the service that has rules, or nil
+
+	// settings are those in effect: the latest that a reload could apply, and the others from the start.
+	settings       atomic.Pointer[[]diff.Setting]
+	reloads        reloads
+	reloadRequests chan reloadRequest
+	reloaderDone   chan struct{}
+
+	failed   chan error
+	broken   atomic.Bool   // failed has delivered
+	draining atomic.Bool   // stopping is closed; requests read this
+	stopping chan struct{} // closed when Drain begins
+	arrived  chan struct{} // signals that a request came while draining
+	drain    func() error
+	close    func() error
+	// drainTook is how much of node.shutdown_timeout Drain has used.
+	drainTook time.Duration
+}
 
 // Start loads the configuration, starts the node and serves the HTTP API on
 // http.listen. It returns when the node can decide, as [murmurate.Start] does; /livez
@@ -75,84 +127,138 @@ func (s *Server) impl() *daemon.Server { return (*daemon.Server)(s) }
 // If the configuration is invalid, the error is a [*config.Faults] that lists every
 // problem.
 func Start(ctx context.Context, o Options) (*Server, error) {
-	s, err := daemon.Start(ctx, daemon.Options(o))
-	return (*Server)(s), err
+	r, err := start(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	r.logStart()
+	go r.run()
+	go r.reportFailure()
+	go r.top.Run(r.stopping)
+	return r.Server, nil
+}
+
+// start is Start without the background goroutines.
+func start(ctx context.Context, o Options) (*reloader, error) {
+	if o.Env == nil {
+		o.Env = os.Environ()
+	}
+	if o.LogOutput == nil {
+		o.LogOutput = os.Stderr
+	}
+	watch := config.NewWatch(config.Source{File: o.File, Env: o.Env, Flags: o.Settings, ExpandEnv: o.ExpandEnv, NoListen: o.NoListen})
+	cfg, err := watch.Load()
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{
+		options: o, cfg: settingsOf(cfg), log: o.Logger,
+		reloadRequests: make(chan reloadRequest), reloaderDone: make(chan struct{}),
+		failed: make(chan error, 1), stopping: make(chan struct{}), arrived: make(chan struct{}, 1),
+	}
+	s.sendsNoWebhooks = ctx.Value(withoutWebhooksKey{}) != nil
+	s.settings.Store(new(watch.Settings()))
+	s.drain = sync.OnceValue(s.runDrain)
+	s.close = sync.OnceValue(s.runClose)
+	s.level.Set(logLevel(cfg.Log))
+	if s.log == nil {
+		s.log = newLogger(o.LogOutput, cfg.Log, &s.level)
+	}
+	s.top = topkeys.NewRecorder(topSettings(cfg), time.Now())
+	s.reloads.succeeded(time.Now())
+	s.loaded(cfg)
+	if err := s.openServices(); err != nil {
+		return nil, err
+	}
+	s.front = newFront(s.log, len(s.services))
+	if err := s.open(ctx, cfg); err != nil {
+		s.abortListeners()
+		s.jwt.Close()
+		return nil, err
+	}
+	return &reloader{Server: s, watch: watch, inForce: s.cfg}, nil
+}
+
+// open starts the parts. Listeners come before the node, so that an address in use is found
+// before other nodes hear of this one, and so that /livez answers while it joins.
+func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
+	s.client, err = ClientAddress(&s.cfg.HTTP)
+	if err != nil {
+		return err
+	}
+	policies, err := s.policies(cfg)
+	if err != nil {
+		return err
+	}
+	if err := s.setJWT(s.cfg); err != nil {
+		return err
+	}
+	webhooks, err := s.webhookEndpoints(cfg)
+	if err != nil {
+		return err
+	}
+	s.webhook = webhook.NewRouter(webhook.Options{DataDir: s.cfg.Node.DataDir, Logger: s.log}, webhooks)
+	if err := s.listen(ctx); err != nil {
+		return err
+	}
+	nodeOptions := NodeOptions(s.cfg, policies, s.log)
+	nodeOptions.StateDir = stateDir(s.options.StateDir, s.cfg)
+	if err := s.startNode(ctx, nodeOptions); err != nil {
+		return err
+	}
+	s.front.queue.Store((*node.Node)(s.node).Engine().Queue())
+	s.setAddressBits()
+	s.webhook.Start()
+	s.metrics.Export(s.webhook.Samples)
+	s.serveTop()
+	s.startTracing(ctx)
+	s.startServices()
+	s.showDoctor(s.cfg)
+	s.serveAPI()
+	return nil
+}
+
+func (s *Server) policies(cfg *config.Config) (*policy.Set, error) {
+	if s.options.Policies != nil {
+		return s.options.Policies, nil
+	}
+	return cfg.PolicySet()
+}
+
+// settingsOf returns the part of cfg that a server keeps. It leaves out configured policies, which
+// can be very large, and which the node has in compiled form.
+func settingsOf(cfg *config.Config) *config.Config {
+	settings := *cfg
+	if !cfg.BuiltIn() { // the next reload asks this again, to detect an incomplete file
+		settings.Policies = nil
+	}
+	return &settings
+}
+
+// loaded reports a configuration that takes effect.
+func (s *Server) loaded(cfg *config.Config) {
+	if s.options.OnLoad != nil {
+		s.options.OnLoad(cfg, s.log)
+	}
+	logFaults(s.log, slog.LevelWarn, "configuration warning", cfg.Warnings())
+	logCertificates(s.log, cfg, time.Now())
 }
 
 // Node returns the node, for checks from Go code. Close the server, not the node.
-func (s *Server) Node() *murmurate.Node { return s.impl().Node() }
-
-// Middleware limits the requests to a handler by the configured policies. A policy
-// without a key counts by the client's address. opts are applied after
-// [Server.MiddlewareOptions].
-func (s *Server) Middleware(opts ...httpapi.Option) func(http.Handler) http.Handler {
-	return s.impl().Middleware(opts...)
-}
-
-// Limit is [murmurate.Node.Limit] with [Server.MiddlewareOptions], which are applied before opts.
-func (s *Server) Limit(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
-	return s.Node().Limit(rate, append(s.MiddlewareOptions(), opts...)...)
-}
-
-// Limiter is [murmurate.Node.Limiter] with [Server.MiddlewareOptions], which are applied before opts.
-func (s *Server) Limiter(name, rate string, opts ...httpapi.Option) *murmurate.Limiter {
-	return s.Node().Limiter(name, rate, append(s.MiddlewareOptions(), opts...)...)
-}
-
-// MiddlewareOptions returns the configured trusted proxies, rate limit headers, CORS
-// origins and JWT verification, as options for [httpapi.Middleware] and its adapters.
-func (s *Server) MiddlewareOptions() []httpapi.Option { return s.impl().MiddlewareOptions() }
-
-// Handler returns the whole HTTP API, with /metrics, /livez and /readyz, for a program
-// that serves it on its own listener. Use [http.StripPrefix] to mount it below a path.
-//
-// The server cannot know who reaches that listener, so administration always requires
-// one of http.auth_tokens. The other routes are open unless http.check_tokens is set.
-// http.tls does not apply.
-func (s *Server) Handler() http.Handler { return s.impl().Handler() }
-
-// URL returns the base URL of the HTTP API, such as http://127.0.0.1:7380. It is empty
-// with Options.NoListen.
-func (s *Server) URL() string { return s.impl().URL() }
-
-// AdminURL returns the base URL for administration. Without http.admin_listen it equals URL.
-func (s *Server) AdminURL() string { return s.impl().AdminURL() }
-
-// RedisAddr returns the HOST:PORT of the Redis listener. It is empty without redis.listen.
-func (s *Server) RedisAddr() string { return s.impl().RedisAddr() }
-
-// GRPCAddr returns the HOST:PORT of Envoy's rate limit service. It is empty without grpc.listen.
-func (s *Server) GRPCAddr() string { return s.impl().GRPCAddr() }
-
-// Readiness reports whether the node should be sent requests, as GET /readyz does. It is
-// false from the start of Drain. A failed reload does not affect it, because the previous
-// configuration stays in effect.
-func (s *Server) Readiness() httpapi.Readiness { return s.impl().Readiness() }
-
-// Reload reads the configuration now, without waiting for the server to notice a change.
-// After an error the previous configuration stays in effect. The result is also logged,
-// with cause, such as "SIGHUP".
-func (s *Server) Reload(ctx context.Context, cause string) error { return s.impl().Reload(ctx, cause) }
+func (s *Server) Node() *murmurate.Node { return s.node }
 
 // Failed delivers one error if the server cannot continue: a listener broke, or another
 // node has taken this node's name. Close the server then.
-func (s *Server) Failed() <-chan error { return s.impl().Failed() }
+func (s *Server) Failed() <-chan error { return s.failed }
 
-// Drain reports the node as not ready, waits for http.shutdown_delay, and hands its
-// counters to the other nodes. The node still decides checks afterwards. A program with
-// its own HTTP server calls Drain, shuts that server down, and then calls Close.
-//
-// Drain waits for the handoff for at most two seconds, and returns an error if it is not
-// finished by then. It continues, and Close waits for the rest.
-//
-// Later calls wait for the first and return its result.
-func (s *Server) Drain() error { return s.impl().Drain() }
-
-// Close drains the node if that has not been done, finishes the requests in flight on
-// its listeners, saves its counters and leaves the cluster. Together with Drain it takes at
-// most node.shutdown_timeout more than http.shutdown_delay. A step that fails or takes too
-// long is logged and returned, and the remaining steps still run. The error matches
-// [murmurate.ErrCountersLost] if counters could be neither handed off nor saved.
-//
-// Later calls wait for the first and return its result.
-func (s *Server) Close() error { return s.impl().Close() }
+func (s *Server) reportFailure() {
+	var err error
+	select {
+	case err = <-s.node.Failed():
+	case err = <-s.front.failed:
+	case <-s.stopping:
+		return
+	}
+	s.broken.Store(true)
+	s.failed <- err
+}

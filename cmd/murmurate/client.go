@@ -21,8 +21,8 @@ import (
 	"github.com/spf13/cobra"
 
 	remote "github.com/murmurate/murmurate/client"
+	pool "github.com/murmurate/murmurate/client/remote"
 	"github.com/murmurate/murmurate/config/syntax"
-	pool "github.com/murmurate/murmurate/internal/web/remote"
 )
 
 const (

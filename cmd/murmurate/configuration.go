@@ -14,7 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/base/plaintext"
-	"github.com/murmurate/murmurate/internal/serve/listeners"
+	"github.com/murmurate/murmurate/server"
 )
 
 func newConfig(sh *shell) *cobra.Command {
@@ -161,11 +161,11 @@ type ruleFiles struct {
 
 // validateRules loads grpc.domains_dir as serve does.
 func validateRules(cfg *config.Config) (*ruleFiles, error) {
-	service, err := listeners.Open(listeners.GRPC, cfg, slog.New(slog.DiscardHandler))
+	service, err := server.OpenListener(server.GRPCListener, cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
-	r := service.(listeners.RuleService).Rules()
+	r := service.(server.RuleService).Rules()
 	return &ruleFiles{cfg.GRPC.DomainsDir, r.Domains, r.Rules, r.Warnings}, nil
 }
 

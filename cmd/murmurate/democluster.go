@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/server"
 )
@@ -135,7 +134,7 @@ func (c *demoCluster) addControls(ctx context.Context) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	for _, m := range c.members {
-		(*daemon.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
+		(*server.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/monitor/dashboard"
-	"github.com/murmurate/murmurate/internal/serve/daemon"
+	"github.com/murmurate/murmurate/observe/dashboard"
+	"github.com/murmurate/murmurate/server"
 )
 
 // demoNode is a node in the answers of /ui/api/demo.
@@ -60,7 +60,7 @@ func (c *demoCluster) kill(m *demoMember) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	if srv := m.server.Swap(nil); srv != nil {
-		(*daemon.Server)(srv).Crash()
+		srv.Crash()
 	}
 }
 
@@ -74,6 +74,6 @@ func (c *demoCluster) restart(ctx context.Context, m *demoMember) error {
 	if err := c.start(ctx, m, *m.address.Load(), anyPort); err != nil {
 		return err
 	}
-	(*daemon.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
+	(*server.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
 	return nil
 }

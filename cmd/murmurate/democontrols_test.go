@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/monitor/dashboard"
+	"github.com/murmurate/murmurate/observe/dashboard"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/cli/limittext"
+	"github.com/murmurate/murmurate/internal/cli/replay"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -220,7 +220,7 @@ func cooldownText(c policy.Cooldown) string {
 	}
 	var steps []string
 	for _, step := range c.Steps() {
-		steps = append(steps, limittext.Duration(step))
+		steps = append(steps, replay.FormatDuration(step))
 	}
 	return strings.Join(steps, ", then ")
 }
@@ -238,7 +238,7 @@ func explainLimit(name string, l *limiter.Limit) explainedLimit {
 	if l.Algorithm == limiter.Concurrency {
 		e.description = fmt.Sprintf("%d concurrent requests", l.Count)
 	} else {
-		e.description = limittext.Describe(l, unit(e.Unit).number, true)
+		e.description = replay.DescribeLimit(l, unit(e.Unit).number, true)
 	}
 	return e
 }

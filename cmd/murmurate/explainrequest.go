@@ -12,8 +12,8 @@ import (
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/httpsyntax"
-	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/server"
 )
 
 // exampleAddress is reserved for documentation (RFC 5737), so that no real rule names it.
@@ -99,7 +99,7 @@ type typedRequest struct {
 // configure applies the settings that say how a node reads a request. It returns notes
 // on what the user might not expect.
 func (r *typedRequest) configure(cfg *config.Config) (notes []string, err error) {
-	client, err := fromconfig.ClientAddress(&cfg.HTTP)
+	client, err := server.ClientAddress(&cfg.HTTP)
 	if err != nil {
 		return nil, err
 	}

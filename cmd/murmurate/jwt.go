@@ -5,7 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
-	"github.com/murmurate/murmurate/internal/serve/fromconfig"
+	"github.com/murmurate/murmurate/server"
 )
 
 // offlineJWT returns a JWT for cfg that opens no socket and needs no Close. If cfg
@@ -14,7 +14,7 @@ func offlineJWT(cfg *config.Config) (j *jwtclaims.Verifier, note string, err err
 	if !cfg.HTTP.JWT.Enabled() {
 		return new(jwtclaims.Verifier), "", nil
 	}
-	o := fromconfig.JWT(cfg)
+	o := server.JWTOptions(cfg)
 	if o.JWKSURL != "" || slices.ContainsFunc(o.Issuers, func(i jwtclaims.Issuer) bool { return i.JWKSURL != "" }) {
 		o.Secret = nil
 		o.PublicKey = nil

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logsort"
 )
 
 // maxUnreadable is how many unreadable lines are shown, of all files together.
@@ -69,7 +68,7 @@ func (f *logFlags) options() (o accesslog.Options, err error) {
 // logInput is the requests of the logs that a command was given.
 type logInput struct {
 	sh     *shell
-	sorted *logsort.Sorter
+	sorted *accesslog.Sorter
 	// names are those of the logs, safe to print.
 	names []string
 	// summary is the sum of all logs. Its Unreadable and Warnings are empty.
@@ -88,7 +87,7 @@ type unreadableLine struct {
 // warnings on standard error. There is at least one request. The caller must close the result.
 //
 // Ctrl-C needs no handler: the temporary file ends with the process.
-func (sh *shell) readLogs(cmd *cobra.Command, args []string, flags *logFlags, keep logsort.Fields) (*logInput, error) {
+func (sh *shell) readLogs(cmd *cobra.Command, args []string, flags *logFlags, keep accesslog.SortFields) (*logInput, error) {
 	options, err := flags.options()
 	if err != nil {
 		return nil, err
@@ -97,7 +96,7 @@ func (sh *shell) readLogs(cmd *cobra.Command, args []string, flags *logFlags, ke
 	if err != nil {
 		return nil, err
 	}
-	in := &logInput{sh: sh, sorted: logsort.New(keep)}
+	in := &logInput{sh: sh, sorted: accesslog.NewSorter(keep)}
 	progress := sh.newLogProgress("reading", totalSize(sources), true)
 	for i, source := range sources {
 		if slices.ContainsFunc(sources[:i], source.sameFile) {
@@ -185,7 +184,7 @@ func (in *logInput) report() {
 	}
 }
 
-// each is [logsort.Sorter.Each], with progress under the given label.
+// each is [accesslog.Sorter.Each], with progress under the given label.
 func (in *logInput) each(label string, visit func(*accesslog.Record) error) error {
 	progress := in.sh.newLogProgress(label, in.sorted.Len(), false)
 	defer progress.clear()

@@ -11,7 +11,6 @@ import (
 	"syscall"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/server"
 )
 
@@ -58,7 +57,7 @@ func (fg *foreground) servePrivately(ctx context.Context, source config.Source, 
 	}()
 
 	fg.private = true
-	ctx = daemon.WithoutWebhooks(ctx) // settings cannot clear those of the policies
+	ctx = server.WithoutWebhooks(ctx) // settings cannot clear those of the policies
 	return fg.serve(ctx, server.Options{
 		File:      source.File,
 		Env:       slices.DeleteFunc(append([]string{}, fg.env...), isDeploymentVariable),

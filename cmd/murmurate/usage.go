@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/base/plaintext"
-	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -46,7 +46,7 @@ loopback and has no tokens.`,
 				return err
 			}
 			if endedSince != "" {
-				q.EndedSince, err = usagelist.ParseEndedSince(endedSince)
+				q.EndedSince, err = wire.ParseEndedSince(endedSince)
 				if err != nil {
 					return usagef("--ended-since: %v", err)
 				}

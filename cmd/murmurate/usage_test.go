@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/usagelist"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -55,7 +55,7 @@ func TestUsageRetriesAPageWithItsCursor(t *testing.T) {
 		var calls atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body := encodePage(new(pageAt(pages, r.FormValue("cursor"))))
-			if r.URL.Path != usagelist.Path { // a probe
+			if r.URL.Path != wire.UsagePath { // a probe
 				return
 			}
 			switch calls.Add(1) {
@@ -144,7 +144,7 @@ func BenchmarkUsagePage(b *testing.B) {
 	b.Run("parse", func(b *testing.B) {
 		body := encodePage(&page)
 		for b.Loop() {
-			if _, err := usagelist.ParsePage(body); err != nil {
+			if _, err := wire.ParseUsagePage(body); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -162,6 +162,6 @@ func BenchmarkUsagePage(b *testing.B) {
 
 func encodePage(page *policy.UsagePage) []byte {
 	var b bytes.Buffer
-	_ = usagelist.WritePage(&b, "plan", page)
+	_ = wire.WriteUsagePage(&b, "plan", page)
 	return b.Bytes()
 }

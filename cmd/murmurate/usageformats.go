@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/base/plaintext"
-	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -58,14 +58,14 @@ type usageCSV struct {
 func (e *usageCSV) appendRows(b []byte, rows []policy.UsageRow) []byte {
 	if !e.started {
 		e.started = true
-		b = append(b, usagelist.CSVHeader...)
+		b = append(b, wire.CSVHeader...)
 	}
-	return usagelist.AppendCSV(b, rows)
+	return wire.AppendUsageCSV(b, rows)
 }
 
 func (*usageCSV) end(time.Time) string { return "" }
 
-func (*usageCSV) fail() string { return usagelist.CSVIncomplete }
+func (*usageCSV) fail() string { return wire.CSVIncomplete }
 
 // usageJSON writes the whole list as one object, with the rows of the HTTP API.
 type usageJSON struct {
@@ -77,18 +77,18 @@ type usageJSON struct {
 func (e *usageJSON) appendRows(b []byte, rows []policy.UsageRow) []byte {
 	if !e.started {
 		e.started = true
-		b = usagelist.AppendListStart(b, e.policyName)
+		b = wire.AppendUsageStart(b, e.policyName)
 	}
 	for i := range rows {
 		b = append(b, e.separator...)
-		b = usagelist.AppendRow(b, &rows[i])
+		b = wire.AppendUsageRow(b, &rows[i])
 		e.separator = ","
 	}
 	return b
 }
 
 func (*usageJSON) end(completeSince time.Time) string {
-	return "]" + string(usagelist.AppendCompleteSince(nil, completeSince)) + "}\n"
+	return "]" + string(wire.AppendCompleteSince(nil, completeSince)) + "}\n"
 }
 
 func (*usageJSON) fail() string { return "\n" }

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/e2e/internal/harness"
-	"github.com/murmurate/murmurate/internal/monitor/tracing/tracingtest"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/observe/tracing/tracingtest"
 )
 
 func TestTracesAreFlushedOnSIGTERM(t *testing.T) {

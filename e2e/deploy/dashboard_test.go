@@ -15,7 +15,7 @@ import (
 )
 
 // The dashboard passes its tests in Chromium, against the demo and against single nodes.
-// The tests are in internal/monitor/dashboard/test.
+// The tests are in observe/dashboard/test.
 func TestDeployDashboard(t *testing.T) {
 	harness.Deployment(t)
 	runInChromium(t, "test")
@@ -47,11 +47,11 @@ func TestDeployDashboardOfEmbeddedFleet(t *testing.T) {
 
 // runInChromium runs a script of the dashboard's package.json, with further environment variables.
 func runInChromium(t *testing.T, script string, env ...string) {
-	const dir = "../../internal/monitor/dashboard"
+	const dir = "../../observe/dashboard"
 	npm := harness.Find(t, "npm")
 	harness.Find(t, "chromium")
 	if _, err := os.Stat(dir + "/node_modules"); err != nil {
-		harness.NotInstalled(t, "internal/monitor/dashboard/node_modules (npm ci --prefix internal/monitor/dashboard)")
+		harness.NotInstalled(t, "observe/dashboard/node_modules (npm ci --prefix observe/dashboard)")
 	}
 	cmd := exec.CommandContext(t.Context(), npm, "run", "--silent", script)
 	cmd.Dir = dir

@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/acceptance"
 )
 
-// These tests run the scenarios of internal/testkit/acceptance, as testcluster/acceptance does on
+// These tests run the scenarios of internal/testkit/acceptance, as integration/acceptance does on
 // virtual time.
 
 func TestAcceptanceCrashLoop(t *testing.T) {

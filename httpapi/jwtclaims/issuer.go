@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-
-	"github.com/murmurate/murmurate/internal/web/jwtauth"
 )
 
 // Issuer is one of several issuers of tokens. Its keys verify only the tokens that name it.
@@ -34,8 +32,8 @@ func (i *Issuer) hasKeys() bool { return len(i.Secret)+len(i.PublicKey)+len(i.JW
 
 // verifier returns the verifier of i's tokens, without the remote keys. In errors, the names
 // of i's fields begin with option.
-func (i *Issuer) verifier(o *Options, option string) (*jwtauth.Verifier, error) {
-	v := &jwtauth.Verifier{Issuer: i.Name, Audience: slices.Clone(i.Audience), Unverified: o.Unverified, QualifySubject: !i.SharedSubjects}
+func (i *Issuer) verifier(o *Options, option string) (*tokenVerifier, error) {
+	v := &tokenVerifier{Issuer: i.Name, Audience: slices.Clone(i.Audience), Unverified: o.Unverified, QualifySubject: !i.SharedSubjects}
 	if len(v.Audience) == 0 {
 		v.Audience = slices.Clone(o.Audience)
 	}
@@ -43,11 +41,11 @@ func (i *Issuer) verifier(o *Options, option string) (*jwtauth.Verifier, error) 
 	for _, source := range []struct {
 		name  string
 		data  []byte
-		parse func([]byte) ([]jwtauth.Key, error)
+		parse func([]byte) ([]Key, error)
 	}{
-		{"Secret", i.Secret, jwtauth.ParseSecret},
-		{"PublicKey", i.PublicKey, jwtauth.ParsePEM},
-		{"JWKS", i.JWKS, jwtauth.ParseJWKS},
+		{"Secret", i.Secret, ParseSecret},
+		{"PublicKey", i.PublicKey, ParsePEM},
+		{"JWKS", i.JWKS, ParseJWKS},
 	} {
 		if len(source.data) == 0 {
 			continue
@@ -58,7 +56,7 @@ func (i *Issuer) verifier(o *Options, option string) (*jwtauth.Verifier, error) 
 		}
 		v.Keys = append(v.Keys, keys...)
 	}
-	if err := jwtauth.CheckURL(i.JWKSURL); i.JWKSURL != "" && err != nil {
+	if err := CheckURL(i.JWKSURL); i.JWKSURL != "" && err != nil {
 		errs = append(errs, fmt.Errorf("%sJWKSURL: %w", option, err))
 	}
 	if slices.Contains(i.Audience, "") {
@@ -82,7 +80,7 @@ func (o *Options) checkIssuers() error {
 	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	seen := map[string]bool{o.Issuer: true}
 	for n, issuer := range o.Issuers {
-		switch err := jwtauth.CheckIssuer(issuer.Name); {
+		switch err := CheckIssuer(issuer.Name); {
 		case err != nil:
 			fail("Issuers[%d].Name: %w", n, err)
 		case seen[issuer.Name]:

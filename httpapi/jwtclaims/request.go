@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/jwtauth"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -16,12 +15,12 @@ const authorization = "Authorization"
 type tokenReader struct {
 	header   string // in canonical form
 	cookie   string // if not empty, header is ignored
-	verifier *jwtauth.Verifier
+	verifier *tokenVerifier
 }
 
 // claims implements policy.Claims for one token.
 type claims struct {
-	token    jwtauth.Token
+	token    Token
 	verified bool
 	// uncounted is the Verifier that counts an unreadable claim as a rejection. It becomes nil
 	// after the first, so that a token counts once.
@@ -50,7 +49,7 @@ func (v *Verifier) VerifyToken(a policy.Attributes, maxWait time.Duration) (poli
 	if err == nil && text == "" {
 		return nil, nil
 	}
-	var token jwtauth.Token
+	var token Token
 	if err == nil {
 		token, err = reader.verifier.Verify(text, maxWait)
 	}
@@ -58,20 +57,20 @@ func (v *Verifier) VerifyToken(a policy.Attributes, maxWait time.Duration) (poli
 		return &claims{token, !reader.verifier.Unverified, v}, nil
 	}
 	v.count(err)
-	if errors.Is(err, jwtauth.ErrNoKeys) {
+	if errors.Is(err, ErrNoKeys) {
 		return nil, policy.ErrCannotVerify
 	}
 	return nil, err
 }
 
 // count counts a rejected token by its reason.
-func (v *Verifier) count(rejection error) { v.rejections[jwtauth.ReasonOf(rejection)].Add(1) }
+func (v *Verifier) count(rejection error) { v.rejections[ReasonOf(rejection)].Add(1) }
 
 // Rejections returns how many requests had a token that could not be used, by reason, such
 // as "expired" or "signature". The map has every reason, even at 0.
 func (v *Verifier) Rejections() map[string]uint64 {
 	counts := make(map[string]uint64, len(v.rejections))
-	for reason := range jwtauth.Reasons {
+	for reason := range Reasons {
 		counts[reason.String()] = v.rejections[reason].Load()
 	}
 	return counts
@@ -84,7 +83,7 @@ func (t *tokenReader) find(a policy.Attributes) (string, error) {
 	token := t.tokenIn(first)
 	for _, other := range others {
 		if t.tokenIn(other) != token {
-			return "", jwtauth.ErrSeveralTokens
+			return "", ErrSeveralTokens
 		}
 	}
 	return token, nil

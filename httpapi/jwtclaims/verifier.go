@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/httpsyntax"
-	"github.com/murmurate/murmurate/internal/web/jwtauth"
 )
 
 const defaultLeeway = 30 * time.Second
@@ -63,7 +62,7 @@ type Verifier struct {
 	remotes    *remotes   // nil: none; a pointer keeps Verifier comparable
 	retired    JWKSStatus // the totals of closed remotes
 	reader     atomic.Pointer[tokenReader]
-	rejections [jwtauth.Reasons]atomic.Uint64
+	rejections [Reasons]atomic.Uint64
 }
 
 // New returns a Verifier without waiting for the network. If o has a JWKSURL, call
@@ -77,10 +76,10 @@ func New(o Options) (*Verifier, error) {
 }
 
 // remotes are the key sets that are being fetched.
-type remotes struct{ byURL map[string]*jwtauth.Remote }
+type remotes struct{ byURL map[string]*Remote }
 
 // all returns the key sets by URL. r may be nil.
-func (r *remotes) all() map[string]*jwtauth.Remote {
+func (r *remotes) all() map[string]*Remote {
 	if r == nil {
 		return nil
 	}
@@ -92,7 +91,7 @@ func (r *remotes) all() map[string]*jwtauth.Remote {
 // its Transport and its Logger.
 func (v *Verifier) Update(o Options) error {
 	issuers := append([]Issuer{o.mainIssuer()}, o.Issuers...)
-	verifiers := make([]*jwtauth.Verifier, len(issuers))
+	verifiers := make([]*tokenVerifier, len(issuers))
 	errs := make([]error, len(issuers))
 	for i := range issuers {
 		option := ""
@@ -106,12 +105,12 @@ func (v *Verifier) Update(o Options) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	next := make(map[string]*jwtauth.Remote)
+	next := make(map[string]*Remote)
 	for i, issuer := range issuers {
 		if url := issuer.JWKSURL; url != "" {
 			next[url] = cmp.Or(next[url], v.remotes.all()[url])
 			if next[url] == nil {
-				next[url] = jwtauth.NewRemote(url, o.Transport, issuer.logger(o.Logger))
+				next[url] = newRemote(url, o.Transport, issuer.logger(o.Logger))
 			}
 			verifiers[i].Remote = next[url]
 		}
@@ -132,7 +131,7 @@ func (v *Verifier) Close() {
 }
 
 // setRemotesLocked closes the remotes that are not in next, and keeps their counts.
-func (v *Verifier) setRemotesLocked(next map[string]*jwtauth.Remote) {
+func (v *Verifier) setRemotesLocked(next map[string]*Remote) {
 	for url, r := range v.remotes.all() {
 		if next[url] == nil {
 			r.Close()
@@ -150,7 +149,7 @@ type JWKSStatus struct {
 	Failing bool
 }
 
-func (s JWKSStatus) plus(f jwtauth.Fetches) JWKSStatus {
+func (s JWKSStatus) plus(f Fetches) JWKSStatus {
 	return JWKSStatus{Succeeded: s.Succeeded + f.Succeeded, Failed: s.Failed + f.Failed, Failing: s.Failing || f.Failing}
 }
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/monitor/dashboard"
-	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/observe/dashboard"
+	"github.com/murmurate/murmurate/server"
 )
 
 // rule says who may make a call.
@@ -130,7 +130,7 @@ var rules = []rule{
 
 func TestEveryRouteHasARule(t *testing.T) {
 	t.Parallel()
-	for _, r := range (*daemon.Server)(start(t).Server.Server).Routes() {
+	for _, r := range (*server.Server)(start(t).Server.Server).Routes() {
 		route := r.Method + " " + r.Path
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.route == route }) {
 			t.Errorf("%s has no rule: say in this test who may call it, inside and outside a scope", route)

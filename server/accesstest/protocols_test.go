@@ -22,12 +22,12 @@ import (
 	reflection "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/murmurate/murmurate/internal/serve/resp"
-	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/server/redis"
+	"github.com/murmurate/murmurate/server/redis/datatype"
 )
 
 // clientCalls returns the calls of the Go client's protocol that use op on what a team has.
@@ -252,7 +252,7 @@ func (c *redisClient) read() string {
 func TestEveryRedisCommandHasARule(t *testing.T) {
 	t.Parallel()
 	all := allRedisRules()
-	for _, name := range resp.CommandNames()[1:] {
+	for _, name := range redis.CommandNames()[1:] {
 		if !slices.ContainsFunc(all, func(r redisRule) bool { return strings.Fields(r.command)[0] == name }) {
 			t.Errorf("%s has no rule: say in this test who may send it, and where its keys are", name)
 		}

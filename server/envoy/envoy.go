@@ -10,21 +10,19 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/node"
-	"github.com/murmurate/murmurate/internal/serve/fromconfig"
+	"github.com/murmurate/murmurate/server"
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/monitor/metrics"
-	"github.com/murmurate/murmurate/internal/monitor/tracing"
-	"github.com/murmurate/murmurate/internal/serve/envoy"
-	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
-	"github.com/murmurate/murmurate/internal/serve/envoy/xds"
-	"github.com/murmurate/murmurate/internal/serve/listeners"
+	"github.com/murmurate/murmurate/observe"
+	"github.com/murmurate/murmurate/observe/tracing"
+	"github.com/murmurate/murmurate/server/envoy/rules"
+	"github.com/murmurate/murmurate/server/envoy/xds"
 )
 
-func init() { listeners.Register(listeners.GRPC, open) }
+func init() { server.RegisterListener(server.GRPCListener, open) }
 
-// service implements listeners.RuleService.
+// service implements server.RuleService.
 type service struct {
 	cfg *config.Config // at the start
 	log *slog.Logger
@@ -38,14 +36,14 @@ type service struct {
 	// requireRules is grpc.health_requires_rules.
 	requireRules atomic.Bool
 
-	server  *envoy.Server
+	server  *Server
 	tracer  *tracing.Tracer // nil: tracing is off
 	stopXDS func()
 }
 
-var _ listeners.RuleService = (*service)(nil)
+var _ server.RuleService = (*service)(nil)
 
-func open(cfg *config.Config, log *slog.Logger) (listeners.Service, error) {
+func open(cfg *config.Config, log *slog.Logger) (server.Service, error) {
 	s := &service{cfg: cfg, log: log, stopXDS: func() {}}
 	if cfg.GRPC.DomainsDir == "" {
 		return s, s.openXDS()
@@ -56,9 +54,9 @@ func open(cfg *config.Config, log *slog.Logger) (listeners.Service, error) {
 	return s, err
 }
 
-func (s *service) Start(h listeners.Host) {
+func (s *service) Start(h server.Host) {
 	s.tracer = h.Tracer
-	s.server = envoy.New(envoy.Options{
+	s.server = New(Options{
 		Engine: (*node.Node)(h.Node).Engine(), TLS: h.TLS, MaxConnectionAge: s.cfg.GRPC.MaxConnectionAge,
 		Ready: h.Ready, Request: h.Request, Tracer: h.Tracer, Budget: h.Budget, Logger: s.log,
 	})
@@ -81,8 +79,8 @@ func (s *service) Configure(next *config.Config) {
 		s.log.Warn("grpc.shadow_mode is on: the Envoy service denies nothing")
 	}
 	s.requireRules.Store(g.HealthRequiresRules)
-	s.server.SetSettings(envoy.Settings{
-		Tokens:     fromconfig.Tokens(&next.HTTP),
+	s.server.SetSettings(Settings{
+		Tokens:     server.TokenTable(&next.HTTP),
 		ShadowMode: g.ShadowMode, QuotaMode: g.QuotaMode, AllOrNothing: g.AllOrNothing, CalendarMonths: g.CalendarMonths,
 		DynamicMetadata: g.DynamicMetadata, HealthRequiresRules: g.HealthRequiresRules, ResponseHeaders: g.ResponseHeaders,
 		LimitHeader: g.LimitHeader, RemainingHeader: g.RemainingHeader, ResetHeader: g.ResetHeader, RetryAfter: g.RetryAfter,
@@ -136,9 +134,9 @@ func (s *service) Readiness() (c httpapi.Condition, ready bool) {
 	return c, !s.requireRules.Load() || (set != nil && !set.Empty())
 }
 
-func (s *service) Samples() []metrics.Sample {
+func (s *service) Samples() []observe.Sample {
 	loaded := s.Rules()
-	samples := []metrics.Sample{
+	samples := []observe.Sample{
 		{Name: "murmurate_envoy_domains", Help: "Domains of the Envoy service.", Value: float64(loaded.Domains)},
 		{Name: "murmurate_envoy_rules", Help: "Rules of the Envoy service, in all domains.", Value: float64(loaded.Rules)},
 		{Name: "murmurate_grpc_failed_calls_total", Help: "gRPC calls that the node ended without a response.", Counter: true, Value: float64(s.server.FailedCalls())},

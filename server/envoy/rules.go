@@ -9,8 +9,8 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/resources"
-	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
-	"github.com/murmurate/murmurate/internal/serve/listeners"
+	"github.com/murmurate/murmurate/server"
+	"github.com/murmurate/murmurate/server/envoy/rules"
 )
 
 func (s *service) ruleOptions() rules.Options {
@@ -22,12 +22,12 @@ func (s *service) setRules(set *rules.Set) {
 	s.rules.Store(set)
 }
 
-func (s *service) Rules() listeners.Rules {
+func (s *service) Rules() server.Rules {
 	set := s.rules.Load()
 	if set == nil {
-		return listeners.Rules{}
+		return server.Rules{}
 	}
-	return listeners.Rules{Domains: len(set.Domains()), Rules: set.Len(), Warnings: faults(set.Warnings())}
+	return server.Rules{Domains: len(set.Domains()), Rules: set.Len(), Warnings: faults(set.Warnings())}
 }
 
 // After a look at the rule files, Changed skips the next ones for restFactor times as long as it

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	descriptor "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	commonv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -52,8 +52,8 @@ func TestAPIKeysInRulesAreHiddenByDefault(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, listen)
 	s.Write("rules/edge.yaml", "domain: edge\ndescriptors:\n  - {key: api_key, value: s3cret, rate_limit: {unit: year, requests_per_unit: 0}}\n")
-	request := &rls.RateLimitRequest{Domain: "edge", Descriptors: []*descriptor.RateLimitDescriptor{
-		{Entries: []*descriptor.RateLimitDescriptor_Entry{{Key: "api_key", Value: "s3cret"}}},
+	request := &rls.RateLimitRequest{Domain: "edge", Descriptors: []*commonv3.RateLimitDescriptor{
+		{Entries: []*commonv3.RateLimitDescriptor_Entry{{Key: "api_key", Value: "s3cret"}}},
 	}}
 	testkit.Value(rls.NewRateLimitServiceClient(dial(t, s.Start(), nil)).ShouldRateLimit(t.Context(), request))
 	for _, path := range []string{"/metrics", "/v1/top?policy=envoy:edge"} {

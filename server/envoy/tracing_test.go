@@ -12,7 +12,7 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/murmurate/murmurate/internal/monitor/tracing/tracingtest"
+	"github.com/murmurate/murmurate/observe/tracing/tracingtest"
 )
 
 func TestCallsContinueTheCallersTrace(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/monitor/metrics"
-	"github.com/murmurate/murmurate/internal/serve/envoy/xds"
+	"github.com/murmurate/murmurate/observe"
+	"github.com/murmurate/murmurate/server/envoy/xds"
 )
 
 func (s *service) openXDS() (err error) {
@@ -61,16 +61,16 @@ func (s *service) xdsTLS() *tls.Config {
 	return c
 }
 
-func xdsSamples(status xds.Status) []metrics.Sample {
-	connected := metrics.Sample{Name: "murmurate_xds_connected", Help: "1 if a stream to the xDS server is open."}
+func xdsSamples(status xds.Status) []observe.Sample {
+	connected := observe.Sample{Name: "murmurate_xds_connected", Help: "1 if a stream to the xDS server is open."}
 	if status.Connected {
 		connected.Value = 1
 	}
-	updates := func(result string, n uint64) metrics.Sample {
-		return metrics.Sample{
+	updates := func(result string, n uint64) observe.Sample {
+		return observe.Sample{
 			Name: "murmurate_xds_updates_total", Help: "Sets of rules from the xDS server, by result (accepted or rejected).",
 			Counter: true, Label: "result", LabelValue: result, Value: float64(n),
 		}
 	}
-	return []metrics.Sample{connected, updates("accepted", status.Accepted), updates("rejected", status.Rejected)}
+	return []observe.Sample{connected, updates("accepted", status.Accepted), updates("rejected", status.Rejected)}
 }

@@ -6,19 +6,15 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/servertest"
 	"github.com/murmurate/murmurate/server"
 	_ "github.com/murmurate/murmurate/server/redis"
 )
-
-func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(m)) }
 
 const listen = "redis: {listen: '127.0.0.1:0'}\n"
 
@@ -161,7 +157,7 @@ func TestCrashClosesConnections(t *testing.T) {
 	}
 	c := dial(t, s, nil)
 	c.expect("PING", "+PONG")
-	(*daemon.Server)(s.Server).Crash()
+	s.Server.Crash()
 	if got, err := c.do("PING"); err == nil {
 		t.Errorf("got %q after the crash", got)
 	}

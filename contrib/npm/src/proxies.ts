@@ -1,4 +1,4 @@
-// Finds a caller behind a proxy on the same host, as a node without http.trusted_proxies does. See internal/web/clientaddr.
+// Finds a caller behind a proxy on the same host, as a node without http.trusted_proxies does. See httpapi/request.
 import { isInternal, isLoopback, parseAddress } from './address.js';
 import type { Incoming } from './description.js';
 

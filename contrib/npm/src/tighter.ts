@@ -1,4 +1,4 @@
-// Merges a verdict's rate limit headers with those of a response, such as a proxied one. See internal/web/limitheader/tighter.go.
+// Merges a verdict's rate limit headers with those of a response, such as a proxied one. See httpapi/response/tighter.go.
 
 /** Returns the value of a header whose name is in lower case, or undefined. Several lines are joined by commas. */
 export type ReadHeader = (name: string) => string | undefined;

@@ -25,7 +25,7 @@ try {
   cpSync(join(source, 'test/consumer'), project, { recursive: true });
   cpSync(join(source, '../../httpapi/testdata/middleware.json'), join(project, 'middleware.json'));
   cpSync(join(source, '../../policy/routelimit/testdata/rates.json'), join(project, 'rates.json'));
-  cpSync(join(source, '../../internal/web/limitheader/testdata/tighter.json'), join(project, 'tighter.json'));
+  cpSync(join(source, '../../httpapi/response/testdata/tighter.json'), join(project, 'tighter.json'));
   run(
     project,
     'npm',

@@ -14,7 +14,7 @@ from harness import STRICT
 import murmurate.fastapi
 from murmurate import AsyncClient
 
-CASES = json.loads((Path(__file__).parents[3] / "internal/web/limitheader/testdata/tighter.json").read_text())
+CASES = json.loads((Path(__file__).parents[3] / "httpapi/response/testdata/tighter.json").read_text())
 each_case = pytest.mark.parametrize("case", CASES, ids=[case["why"] for case in CASES])
 
 

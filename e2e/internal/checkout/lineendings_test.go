@@ -47,7 +47,7 @@ func TestCloneWithAutocrlfHasTheSameBytes(t *testing.T) {
 		"deploy/release.pgo":                crlf,
 		"examples/quotas.backup":            crlf,
 
-		"internal/monitor/dashboard/static/lib/library/LICENSE": crlf,
+		"observe/dashboard/static/lib/library/LICENSE": crlf,
 	}
 	for name, content := range files {
 		write(t, filepath.Join(origin, name), content)

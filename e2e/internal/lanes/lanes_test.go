@@ -131,7 +131,7 @@ func TestEvidenceCitesWhatExists(t *testing.T) {
 	files := regexp.MustCompile(`e2e/long/[\w-]+`).FindAllString(evidence, -1)
 	for _, list := range regexp.MustCompile(`; scenario ([\w, ]+) \|`).FindAllStringSubmatch(evidence, -1) {
 		for name := range strings.SplitSeq(list[1], ", ") {
-			files = append(files, "testcluster/scenario/testdata/"+name+".*")
+			files = append(files, "integration/scenario/testdata/"+name+".*")
 		}
 	}
 	for _, file := range files {

@@ -8,7 +8,6 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/cli/limittext"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -115,7 +114,7 @@ func definition(l *limiter.Limit) string {
 	if l.Algorithm == limiter.Concurrency {
 		return number(l.Count) + " at once, concurrency"
 	}
-	return limittext.Describe(l, number, false)
+	return DescribeLimit(l, number, false)
 }
 
 // Notes lists what the policy's columns do not show, or is empty.

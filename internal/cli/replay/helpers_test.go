@@ -9,7 +9,6 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logsort"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -41,7 +40,7 @@ func run(t testing.TB, records []accesslog.Record, yaml string, against ...strin
 		other = &Config{Name: "old.yaml", Config: configOf(t, against[0]).Config}
 	}
 	r := testkit.Value(New(configOf(t, yaml), other))
-	sorted := logsort.New(r.Fields())
+	sorted := accesslog.NewSorter(r.Fields())
 	defer sorted.Close()
 	for i := range records {
 		if err := sorted.Add(&records[i]); err != nil {

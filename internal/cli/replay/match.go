@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logrequest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -16,11 +15,11 @@ type matcher struct {
 	policies *policy.Set
 	indexes  map[string]uint32 // of the policies, by name
 	keyless  bool              // some policy counts by the default key
-	request  request
+	request  recordRequest
 	applied  []policy.Applied // reused
 
 	needs, unmet []need
-	addresses    *logrequest.AddressCheck
+	addresses    *AddressCheck
 	pathless     int64 // requests without a path
 }
 
@@ -42,11 +41,11 @@ type match struct {
 }
 
 func newMatcher(set *policy.Set, c *config.HTTP) (*matcher, error) {
-	attributes, err := logrequest.New(c)
+	attributes, err := NewRequest(c)
 	if err != nil {
 		return nil, err
 	}
-	m := &matcher{policies: set, indexes: make(map[string]uint32), request: request{attributes}, needs: needsOf(set), addresses: logrequest.NewAddressCheck(c)}
+	m := &matcher{policies: set, indexes: make(map[string]uint32), request: recordRequest{attributes}, needs: needsOf(set), addresses: NewAddressCheck(c)}
 	m.unmet = slices.Clone(m.needs)
 	m.keyless = slices.ContainsFunc(set.Policies(), func(p policy.Policy) bool { return len(p.Key) == 0 })
 	for i, name := range set.Names() {
@@ -131,18 +130,18 @@ func (m *matched) addClient(key string) (index int) {
 	return index
 }
 
-// request adds claims and body fields, which no log has as such, to a record's attributes:
+// recordRequest adds claims and body fields, which no log has as such, to a record's attributes:
 // jwt:sub is the attribute jwt.sub, and body:user is body.user.
-type request struct{ *logrequest.Request }
+type recordRequest struct{ *Request }
 
 // Path spells the root out, because policies match an empty path the slow way.
-func (r request) Path() string { return cmp.Or(r.Request.Path(), "/") }
+func (r recordRequest) Path() string { return cmp.Or(r.Request.Path(), "/") }
 
-func (r request) Claim(name string) (value string, verified bool, err error) {
+func (r recordRequest) Claim(name string) (value string, verified bool, err error) {
 	return r.Attr(attributeFor(policy.KeyJWT, name)), true, nil
 }
 
-func (r request) BodyField(name string) []string {
+func (r recordRequest) BodyField(name string) []string {
 	if value := r.Attr(attributeFor(policy.KeyBody, name)); value != "" {
 		return []string{value}
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logsort"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -123,7 +122,7 @@ func (all *sources) addFields(kind policy.KeyKind, exact []policy.Field, pattern
 }
 
 // keep adds the fields that s is read from.
-func (s source) keep(f *logsort.Fields) {
+func (s source) keep(f *accesslog.SortFields) {
 	switch s.kind {
 	case policy.KeyHost:
 		f.Host = true
@@ -147,7 +146,7 @@ func (s source) keep(f *logsort.Fields) {
 }
 
 // metBy reports whether record, which r describes, has a value for s.
-func (s source) metBy(record *accesslog.Record, r request) bool {
+func (s source) metBy(record *accesslog.Record, r recordRequest) bool {
 	switch s.kind {
 	case policy.KeyIP:
 		return r.Addr().IsValid()

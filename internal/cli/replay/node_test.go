@@ -19,10 +19,10 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/server"
 )
 
 const gatewayPolicies = `
@@ -168,7 +168,7 @@ func (metrics) Forward(string)                                    {}
 type asker func(t *testing.T, node *murmurate.Node, cfg Config, inFlight *sync.WaitGroup) func(*accesslog.Record) bool
 
 func askGateway(t *testing.T, node *murmurate.Node, cfg Config, _ *sync.WaitGroup) func(*accesslog.Record) bool {
-	handler := httpapi.New(httpapi.Options{Node: node, Client: testkit.Value(fromconfig.ClientAddress(&cfg.HTTP))}).Handler()
+	handler := httpapi.New(httpapi.Options{Node: node, Client: testkit.Value(server.ClientAddress(&cfg.HTTP))}).Handler()
 	return func(r *accesslog.Record) bool {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httpRequest(r, "/gateway"))
@@ -181,7 +181,7 @@ func askGateway(t *testing.T, node *murmurate.Node, cfg Config, _ *sync.WaitGrou
 
 // askLease holds a lease for the request's duration, as the middleware does.
 func askLease(t *testing.T, node *murmurate.Node, cfg Config, inFlight *sync.WaitGroup) func(*accesslog.Record) bool {
-	client := httpapi.WithClientAddress(testkit.Value(fromconfig.ClientAddress(&cfg.HTTP)))
+	client := httpapi.WithClientAddress(testkit.Value(server.ClientAddress(&cfg.HTTP)))
 	return func(r *accesslog.Record) bool {
 		attributes := testkit.Value(httpapi.AttributesOf(httpRequest(r, ""), client, httpapi.WithAttributes(func(_ *http.Request, name string) string {
 			for _, a := range r.Attrs {

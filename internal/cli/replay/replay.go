@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logsort"
 )
 
 // Config is a validated configuration, and its name in the report.
@@ -67,8 +66,8 @@ func New(cfg Config, against *Config) (*Replay, error) {
 }
 
 // Fields returns the fields of a record that the replay reads.
-func (r *Replay) Fields() logsort.Fields {
-	keep := logsort.Fields{Method: true}
+func (r *Replay) Fields() accesslog.SortFields {
+	keep := accesslog.SortFields{Method: true}
 	for _, s := range r.sides {
 		keep.Headers = append(keep.Headers, s.matcher.request.Headers()...)
 		keep.Headers = append(keep.Headers, s.matcher.addresses.Headers()...)

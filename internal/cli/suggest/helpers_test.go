@@ -15,7 +15,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logrequest"
+	"github.com/murmurate/murmurate/internal/cli/replay"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -105,13 +105,13 @@ type outcome struct {
 	byPolicy map[string]Denied
 }
 
-func replay(t *testing.T, rs records, cfg *config.Config, policies []policy.Policy) outcome {
+func replayFile(t *testing.T, rs records, cfg *config.Config, policies []policy.Policy) outcome {
 	t.Helper()
 	set, err := policy.NewSet(policies...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	attributes, err := logrequest.New(&cfg.HTTP)
+	attributes, err := replay.NewRequest(&cfg.HTTP)
 	if err != nil {
 		t.Fatal(err)
 	}

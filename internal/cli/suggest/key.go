@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/cli/logsort"
+	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -20,7 +20,7 @@ func (e *MissingKeyError) Error() string {
 }
 
 // keyFields validates a policy's key, and returns the fields of a record that it reads.
-func keyFields(key []string) (keep logsort.Fields, err error) {
+func keyFields(key []string) (keep accesslog.SortFields, err error) {
 	if len(key) == 0 || slices.ContainsFunc(key, func(part string) bool { return !utf8.ValidString(part) }) {
 		return keep, errors.New("must be a source such as ip or header:X-Api-Key")
 	}

@@ -11,8 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/cli/logrequest"
-	"github.com/murmurate/murmurate/internal/cli/logsort"
+	"github.com/murmurate/murmurate/internal/cli/replay"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -43,7 +42,7 @@ type Options struct {
 }
 
 // Fields returns what Suggest reads of a record. An error is about the key.
-func (o *Options) Fields() (logsort.Fields, error) {
+func (o *Options) Fields() (accesslog.SortFields, error) {
 	keep, err := keyFields(o.Key)
 	if err != nil {
 		return keep, err
@@ -51,13 +50,13 @@ func (o *Options) Fields() (logsort.Fields, error) {
 	if keep.Path && o.PerRoute {
 		return keep, errors.New("path already gives each path its own counter: remove it, or --per-route")
 	}
-	request, err := logrequest.New(o.HTTP)
+	request, err := replay.NewRequest(o.HTTP)
 	if err != nil {
 		return keep, err
 	}
 	keep.Method = true
 	keep.Path = keep.Path || o.PerRoute
-	keep.Headers = slices.Concat(keep.Headers, request.Headers(), logrequest.NewAddressCheck(o.HTTP).Headers())
+	keep.Headers = slices.Concat(keep.Headers, request.Headers(), replay.NewAddressCheck(o.HTTP).Headers())
 	return keep, nil
 }
 
@@ -74,7 +73,7 @@ func Suggest(log Log, o Options) (*Result, error) {
 	if log.Len > maxRequests {
 		return nil, fmt.Errorf("the logs have more than %d requests: use a shorter period", maxRequests)
 	}
-	request, err := logrequest.New(o.HTTP)
+	request, err := replay.NewRequest(o.HTTP)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +84,7 @@ func Suggest(log Log, o Options) (*Result, error) {
 			return nil, err
 		}
 	}
-	t, err := r.collect(log, request, logrequest.NewAddressCheck(o.HTTP))
+	t, err := r.collect(log, request, replay.NewAddressCheck(o.HTTP))
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +92,7 @@ func Suggest(log Log, o Options) (*Result, error) {
 	return r, nil
 }
 
-func (r *Result) findRoutes(log Log, request *logrequest.Request) error {
+func (r *Result) findRoutes(log Log, request *replay.Request) error {
 	var tree pathTree
 	random := rand.New(rand.NewPCG(0, 0)) //nolint:gosec // the same logs must give the same routes
 	err := log.Each("finding routes", func(record *accesslog.Record) error {
@@ -112,7 +111,7 @@ func (r *Result) findRoutes(log Log, request *logrequest.Request) error {
 }
 
 // collect keys and matches the requests as r's policies do.
-func (r *Result) collect(log Log, request *logrequest.Request, addresses *logrequest.AddressCheck) (*traffic, error) {
+func (r *Result) collect(log Log, request *replay.Request, addresses *replay.AddressCheck) (*traffic, error) {
 	set, err := r.policySet()
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ import (
 func checkPromise(t *testing.T, rs records, r *Result) {
 	t.Helper()
 	cfg, policies := load(t, r)
-	got := replay(t, rs, cfg, policies)
+	got := replayFile(t, rs, cfg, policies)
 	if got.total != r.Denied || got.total.Clients > r.Spare.rest(r.Clients) {
 		t.Errorf("the limiter denied %+v of %d clients\n%s", got.total, r.Clients, r.YAML())
 	}
@@ -52,7 +52,7 @@ func checkPromise(t *testing.T, rs records, r *Result) {
 		for what, l := range tighter {
 			changed := slices.Clone(policies)
 			changed[i].Limits = []limiter.Limit{l}
-			o := replay(t, rs, cfg, changed)
+			o := replayFile(t, rs, cfg, changed)
 			if o.total.Clients <= r.Spare.rest(r.Clients) && o.byPolicy[p.Name].Clients <= r.Spare.rest(p.Clients) {
 				t.Errorf("%s: %s also spares enough clients: %+v\n%s", p.Name, what, o, r.YAML())
 			}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/ledger"
+	"github.com/murmurate/murmurate/httpapi/wire"
 	"github.com/murmurate/murmurate/internal/base/sched"
-	"github.com/murmurate/murmurate/internal/web/usagelist"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -90,7 +90,7 @@ func (s *Service) List(ctx context.Context, q policy.UsageQuery) (policy.UsagePa
 
 // publicRows returns the rows of a page for its caller.
 func (s *selection) publicRows(ctx context.Context, rows []row, form keyForm, horizon int64) []policy.UsageRow {
-	page := usagelist.NewRows(ctx, len(rows))[:0]
+	page := wire.NewUsageRows(ctx, len(rows))[:0]
 	var ids strings.Builder // one allocation for the whole page
 	ids.Grow(len(rows) * len(ledger.RowID{}))
 	var pacer sched.Pacer

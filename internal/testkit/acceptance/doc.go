@@ -1,4 +1,4 @@
-// Package acceptance defines the scenarios that run both on virtual time, in testcluster/acceptance,
+// Package acceptance defines the scenarios that run both on virtual time, in integration/acceptance,
 // and on real processes, in e2e/faults.
 //
 // A scenario, such as [MajorityKilled], gets a cluster from a [Runner], causes a fault, and requires

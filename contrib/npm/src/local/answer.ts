@@ -1,4 +1,4 @@
-// Answers as a node with the default settings does. See internal/web/limitheader and internal/web/refusal.
+// Answers as a node with the default settings does. See httpapi/response and httpapi/response.
 import type { Decision } from '../types.js';
 import type { Verdict } from '../verdict.js';
 

@@ -1,4 +1,4 @@
-"""Reads forwarding headers as a node without http.trusted_proxies does. See internal/web/clientaddr."""
+"""Reads forwarding headers as a node without http.trusted_proxies does. See httpapi/request."""
 
 import os
 import re

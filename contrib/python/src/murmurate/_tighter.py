@@ -1,4 +1,4 @@
-"""Merges a limit's headers with those of a response, such as a proxied one. See internal/web/limitheader/tighter.go."""
+"""Merges a limit's headers with those of a response, such as a proxied one. See httpapi/response/tighter.go."""
 
 import math
 import re

@@ -1,6 +1,6 @@
 """The figures of the rate limit headers, which count in whole seconds.
 
-They follow the rules for a sliding log in internal/web/limitheader/pace.go.
+They follow the rules for a sliding log in httpapi/response/pace.go.
 """
 
 from typing import NamedTuple

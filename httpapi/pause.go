@@ -1,0 +1,73 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/murmurate/murmurate/httpapi/internal/jsonreader"
+	"github.com/murmurate/murmurate/httpapi/response"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// pauser is an optional interface of a [Node]. *murmurate.Node implements it.
+type pauser interface {
+	Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error)
+}
+
+var pauseNames = []string{"policy", "key", "attributes", "for_ms"}
+
+const examplePause = `{"policy":"provider","key":"account:7","for_ms":2000}`
+
+// pause serves POST /v1/pause.
+func (a *API) pause(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	c, ok := a.readCheck(buf, w, r, decodePause)
+	if !ok {
+		return
+	}
+	d, err := a.pauseFor(r.Context(), r, c.Request)
+	if err != nil {
+		response.WriteProblem(w, response.ProblemOf(err))
+		return
+	}
+	a.writeDecision(w, buf, &d, http.StatusOK)
+}
+
+// pauseFor pauses the key of request for request.TTL, and logs that r has asked for it.
+func (a *API) pauseFor(ctx context.Context, r *http.Request, request policy.Request) (policy.Decision, error) {
+	node, ok := a.node.(pauser)
+	if !ok {
+		return policy.Decision{}, response.Invalid("policy", "cannot be paused, because this server's node has no Pause method")
+	}
+	selected := request
+	selected.TTL = 0
+	d, err := node.Pause(ctx, selected, request.TTL)
+	a.auditPause(r, &request, &d, err)
+	return d, err
+}
+
+// decodePause decodes the body of POST /v1/pause. The result's TTL is the length of the pause.
+func decodePause(data []byte) (c checkRequest, err error) {
+	r, err := jsonreader.New(data, examplePause)
+	if err != nil {
+		return c, err
+	}
+	err = r.Object(pauseNames, func(name string) (err error) {
+		if name != "for_ms" {
+			return readCheckField(&r, &c, name)
+		}
+		c.TTL, err = readMillis(&r, name, limiter.MaxPause)
+		return err
+	})
+	switch {
+	case err != nil:
+	case c.Policy == "":
+		err = response.Invalid("policy", "is required: give the name of a policy")
+	case c.TTL == 0:
+		err = response.Invalid("for_ms", "is required: how long to pause, in milliseconds")
+	}
+	return c, err
+}

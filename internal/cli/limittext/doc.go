@@ -1,2 +1,0 @@
-// Package limittext describes limits in the reports of explain and replay.
-package limittext

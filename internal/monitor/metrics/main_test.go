@@ -1,9 +1,0 @@
-package metrics
-
-import (
-	"testing"
-
-	"github.com/murmurate/murmurate/internal/testkit"
-)
-
-func TestMain(m *testing.M) { testkit.Main(m) }
