@@ -24,11 +24,11 @@ func TestBillingFeaturesOnTheWire(t *testing.T) {
 
 		var space callBuffer
 		body, err := encodeCall(nil, want)
-		if err != nil || !space.decode(body, new(zoneCache)) || !reflect.DeepEqual(&space.call, want) {
+		if err != nil || !space.decode(body, new(limiter.LimitReader)) || !reflect.DeepEqual(&space.call, want) {
 			t.Errorf("%s became %+v (%v)", name, space.call, err)
 		}
 		for n := range body {
-			if space.decode(body[:n], new(zoneCache)) {
+			if space.decode(body[:n], new(limiter.LimitReader)) {
 				t.Errorf("%s: accepted %d of %d bytes", name, n, len(body))
 			}
 		}

@@ -110,7 +110,7 @@ func BenchmarkDecodeCall(b *testing.B) {
 		b.Fatal(err)
 	}
 	var space callBuffer
-	var z zoneCache
+	var z limiter.LimitReader
 	b.ReportAllocs()
 	for b.Loop() {
 		if !space.decode(body, &z) {

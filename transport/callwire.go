@@ -150,7 +150,7 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 		b = binary.LittleEndian.AppendUint64(b, c.Tag)
 		b = binary.AppendUvarint(b, uint64(c.Cost))
 		var err error
-		b, err = AppendLimit(b, c.Limit)
+		b, err = limiter.AppendLimit(b, c.Limit)
 		if err != nil {
 			return b, err
 		}
@@ -175,7 +175,7 @@ type callBuffer struct {
 
 // decode parses body into s.call and reports whether it is valid. The next decode overwrites the
 // call.
-func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
+func (s *callBuffer) decode(body []byte, limits *limiter.LimitReader) bool {
 	d := codec.Reader{Rest: body}
 	op := d.Uint8()
 	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve | flagLoan))
@@ -231,7 +231,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	for i := range s.call.Charges {
 		c := &s.call.Charges[i]
 		*c = limiter.Charge{Tag: d.Uint64(), Cost: int64(d.Uvarint()), Limit: &s.limits[i]}
-		if !decodeLimit(&d, c.Limit, z) || c.Cost < 0 {
+		if !limits.Decode(&d, c.Limit) || c.Cost < 0 {
 			return false
 		}
 	}

@@ -202,7 +202,7 @@ func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 		return Verdict{Code: CodeLate}
 	case s.isClosing():
 		return Verdict{Code: CodeClosing}
-	case !c.decoded.decode(e.call, &s.zones):
+	case !c.decoded.decode(e.call, &s.limits):
 		s.stats.invalid.Add(1)
 		return Verdict{Code: CodeInvalid}
 	}

@@ -34,7 +34,7 @@ func sampleCooldowns(t testing.TB) []*limiter.Call {
 func TestCooldownsSurviveTheWire(t *testing.T) {
 	t.Parallel()
 	var space callBuffer
-	var z zoneCache
+	var z limiter.LimitReader
 	for _, want := range append(sampleCooldowns(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
 		body, err := appendCall(nil, want)
 		if err != nil {
@@ -77,7 +77,7 @@ func TestInvalidCooldownsAreRejected(t *testing.T) {
 		return body
 	}
 	const minute = uint64(time.Minute) << 1
-	var z zoneCache
+	var z limiter.LimitReader
 	var space callBuffer
 	if !space.decode(ending(flagPatient, minute|extendBit), &z) {
 		t.Fatal("what the rows below differ from is not valid")
@@ -115,7 +115,7 @@ func TestAResetOfOnlyACooldownHasAFlagOfItsOwn(t *testing.T) {
 	}
 	body := appendCooldowns(bytes.Clone(plain), c)
 	flags := &body[len(plain)]
-	var z zoneCache
+	var z limiter.LimitReader
 	var space callBuffer
 	if *flags <= flagPatient|flagBans || !space.decode(body, &z) || !sameCall(&space.call, c) {
 		t.Errorf("%x became %+v", body, space.call)

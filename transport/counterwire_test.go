@@ -25,20 +25,20 @@ func TestUpdateOnTheWire(t *testing.T) {
 	want := sampleUpdate()
 	body, err := encodeCall(nil, want)
 	var space callBuffer
-	if err != nil || !space.decode(body, new(zoneCache)) || !sameCall(want, &space.call) || space.call.Purpose != want.Purpose {
+	if err != nil || !space.decode(body, new(limiter.LimitReader)) || !sameCall(want, &space.call) || space.call.Purpose != want.Purpose {
 		t.Fatalf("%+v became %+v: %v", want, space.call, err)
 	}
 	for n := range len(body) - 1 { // the last byte is the optional purpose
-		if space.decode(body[:n], new(zoneCache)) {
+		if space.decode(body[:n], new(limiter.LimitReader)) {
 			t.Errorf("accepted the first %d of %d bytes", n, len(body))
 		}
 	}
-	if !space.decode(encoded(t, call(1, 2)), new(zoneCache)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
+	if !space.decode(encoded(t, call(1, 2)), new(limiter.LimitReader)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
 		t.Errorf("the next call is %+v", space.call)
 	}
 	want.Counter[1].Kind = keyspace.OpMerge + 1
 	body, _ = encodeCall(nil, want)
-	if space.decode(body, new(zoneCache)) {
+	if space.decode(body, new(limiter.LimitReader)) {
 		t.Error("accepted an unknown operation")
 	}
 }

@@ -45,11 +45,11 @@ func TestFeaturesSurviveTheWire(t *testing.T) {
 	var space callBuffer
 	for name, want := range sampleFeatures() {
 		body, err := encodeCall(nil, want)
-		if err != nil || !space.decode(body, new(zoneCache)) || !sameCall(&space.call, want) {
+		if err != nil || !space.decode(body, new(limiter.LimitReader)) || !sameCall(&space.call, want) {
 			t.Errorf("%s became %+v (%v)", name, space.call, err)
 		}
 		for n := range body {
-			if space.decode(body[:n], new(zoneCache)) {
+			if space.decode(body[:n], new(limiter.LimitReader)) {
 				t.Errorf("%s: accepted %d of %d bytes", name, n, len(body))
 			}
 		}
@@ -74,7 +74,7 @@ func TestPriorityOnTheWire(t *testing.T) {
 	c.ID = limiter.CallID{Lo: 1}
 	c.Charges[1].LowPriority = true
 	body, err := encodeCall(nil, c)
-	if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || !space.charges[1].LowPriority {
+	if err != nil || !space.decode(body, new(limiter.LimitReader)) || space.charges[0].LowPriority || !space.charges[1].LowPriority {
 		t.Errorf("%+v (%v)", space.call.Charges, err)
 	}
 }

@@ -19,11 +19,11 @@ func TestEveryFieldOfALimitReachesAPeer(t *testing.T) {
 		Files:   "transport/limitwire.go",
 		Samples: fieldtest.Limits(),
 		Carry: func(sent limiter.Limit) (got limiter.Limit, err error) {
-			encoded, err := AppendLimit(nil, &sent)
+			encoded, err := limiter.AppendLimit(nil, &sent)
 			if err != nil {
 				return got, err
 			}
-			if rest, ok := new(LimitReader).Read(encoded, &got); !ok || len(rest) > 0 {
+			if rest, ok := new(limiter.LimitReader).Read(encoded, &got); !ok || len(rest) > 0 {
 				return got, errRefused
 			}
 			return got, nil
@@ -68,7 +68,7 @@ func TestEveryFieldOfACallReachesAPeer(t *testing.T) {
 		Carry: func(sent limiter.Call) (limiter.Call, error) {
 			var received callBuffer
 			encoded, err := encodeCall(nil, &sent)
-			if err == nil && !received.decode(encoded, new(zoneCache)) {
+			if err == nil && !received.decode(encoded, new(limiter.LimitReader)) {
 				err = errRefused
 			}
 			return received.call, err

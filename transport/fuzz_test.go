@@ -44,7 +44,7 @@ func FuzzCall(f *testing.F) {
 		f.Add(body)
 	}
 	f.Add([]byte{})
-	var z zoneCache
+	var z limiter.LimitReader
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var first, second callBuffer
 		if !first.decode(body, &z) {

@@ -44,8 +44,7 @@ const (
 	maxOneWayWaiting = 32
 
 	// maxEntryBytes is more than one encoded call or reply can take, except for an Execute or a long stamp.
-	maxEntryBytes = 128 + limiter.MaxCharges*(192+maxZoneBytes)
-	maxZoneBytes  = 64
+	maxEntryBytes = 128 + limiter.MaxCharges*(192+limiter.MaxZoneBytes)
 )
 
 // Timing of a session.

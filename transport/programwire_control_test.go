@@ -24,7 +24,7 @@ func TestControlOnTheWire(t *testing.T) {
 		{keyspace.Control{Versions: []uint64{7, 8}}, false},
 	} {
 		call := limiter.NewExecute(1, &keyspace.Program{Control: c.control, Keys: []uint64{2}})
-		valid := space.decode(testkit.Value(encodeCall(nil, &call)), new(zoneCache))
+		valid := space.decode(testkit.Value(encodeCall(nil, &call)), new(limiter.LimitReader))
 		if valid != c.valid || (valid && !reflect.DeepEqual(space.program.Control, c.control)) {
 			t.Errorf("%+v became %+v, valid: %v", c.control, space.program.Control, valid)
 		}

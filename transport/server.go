@@ -56,7 +56,7 @@ type Server struct {
 	log      *sampledLog
 	clock    clock
 	stalls   *stallWatch
-	zones    zoneCache
+	limits   limiter.LimitReader
 	tooOld   oldReleases
 	stats    serverCounters
 

@@ -25,7 +25,7 @@ func stampedCall(op limiter.Op) *limiter.Call {
 func TestStampOnTheWire(t *testing.T) {
 	t.Parallel()
 	var got callBuffer // it is reused, so a call must inherit nothing
-	var zones zoneCache
+	var zones limiter.LimitReader
 	full := stampedCall(limiter.Settle)
 	empty := call(1, 1)
 	recheck := call(1, 1)
@@ -77,7 +77,7 @@ func TestInvalidStampDoesNotArrive(t *testing.T) {
 		c := call(1, 1)
 		c.Stamp = &stamp
 		body, err := encodeCall(nil, c)
-		if err == nil && new(callBuffer).decode(body, new(zoneCache)) {
+		if err == nil && new(callBuffer).decode(body, new(limiter.LimitReader)) {
 			t.Errorf("%s is accepted", name)
 		}
 	}

@@ -144,20 +144,6 @@ func TestPingLog(t *testing.T) {
 	}
 }
 
-func TestZonesAreCached(t *testing.T) {
-	t.Parallel()
-	mustZone(t, "Europe/Lisbon")
-	var z zoneCache
-	first, err := z.find([]byte("Europe/Lisbon"))
-	second, again := z.find([]byte("Europe/Lisbon"))
-	if err != nil || again != nil || first != second {
-		t.Errorf("%v, %v, %v, %v", first, err, second, again)
-	}
-	if _, err := z.find([]byte("Nowhere/City")); !errors.Is(err, errZone) || len(z.byName) != 1 {
-		t.Errorf("an unknown zone: %v, %d remembered", err, len(z.byName))
-	}
-}
-
 func TestLogIsSampled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

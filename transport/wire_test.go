@@ -56,7 +56,7 @@ func TestCallsSurviveTheWire(t *testing.T) {
 		t.Fatal(err)
 	}
 	var space callBuffer
-	var z zoneCache
+	var z limiter.LimitReader
 	for range 2 { // the second round reuses the buffer of the first
 		if !space.decode(body, &z) {
 			t.Fatal("not decoded")
@@ -118,7 +118,7 @@ func sampleReceipts() []*limiter.Call {
 func TestHoldsLeasesAndReceiptsSurviveTheWire(t *testing.T) {
 	t.Parallel()
 	var space callBuffer
-	var z zoneCache
+	var z limiter.LimitReader
 	take := sampleHolds()[0]
 	take.Op = limiter.Take
 	take.Hold = limiter.HoldID{}
@@ -148,7 +148,7 @@ func sampleConserving(t testing.TB) []*limiter.Call {
 func TestConserveSurvivesTheWire(t *testing.T) {
 	t.Parallel()
 	var space callBuffer
-	var z zoneCache
+	var z limiter.LimitReader
 	for _, want := range append(sampleConserving(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
 		body, err := encodeCall(nil, want)
 		if err != nil {
@@ -170,7 +170,7 @@ func TestLapseIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	var space callBuffer
-	var z zoneCache
+	var z limiter.LimitReader
 	if !space.decode(body, &z) || space.call.Lapse != limiter.MaxLapse {
 		t.Errorf("the lapse is %v", space.call.Lapse)
 	}
@@ -203,7 +203,7 @@ func sameCall(a, b *limiter.Call) bool {
 func TestTheLargestEntriesFitAFrame(t *testing.T) {
 	t.Parallel()
 	wide := limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignCalendar, Calendar: limiter.Month, Anchor: 31,
-		Count: -1, Period: -1, Burst: -1, Zone: time.FixedZone(strings.Repeat("z", maxZoneBytes), 0),
+		Count: -1, Period: -1, Burst: -1, Zone: time.FixedZone(strings.Repeat("z", limiter.MaxZoneBytes), 0),
 		Unit: limiter.Money, UnitName: "usd", StartsAt: -1, NotifyAt: limiter.Thresholds{993, 994, 995, 996, 997, 998, 999, 1000}}
 	bans := &limiter.Escalation{Then: slices.Repeat([]time.Duration{-1}, limiter.MaxEscalations), ForgetAfter: -1}
 	c := &limiter.Call{Op: limiter.Occupy, TTL: -1, Receipt: limiter.ReceiptID{Lo: 1}} // the operation with the most fields
@@ -246,7 +246,7 @@ func TestInvalidCallsAreRejected(t *testing.T) {
 		})
 		return codec.AppendShort(b[:len(b)-1], zone)
 	}
-	var z zoneCache
+	var z limiter.LimitReader
 	var space callBuffer
 	if !space.decode(whole, &z) || !space.decode(calendar("UTC"), &z) {
 		t.Fatal("what the rows below start from is not valid")
@@ -395,7 +395,7 @@ func TestGroupOnTheWire(t *testing.T) {
 	for _, sent := range append(sampleConserving(t), &update) {
 		limiter.SetCounterGroup(sent, group, nil)
 		body, err := encodeCall(nil, sent)
-		if err != nil || !space.decode(body, new(zoneCache)) {
+		if err != nil || !space.decode(body, new(limiter.LimitReader)) {
 			t.Fatalf("cannot carry %+v: %v", sent, err)
 		}
 		for _, c := range space.call.Charges {
@@ -415,7 +415,7 @@ func TestLargeLogCountOnTheWire(t *testing.T) {
 	sent := callOf([]limiter.Limit{{Algorithm: limiter.SlidingLog, Count: count, Period: time.Hour}})
 	var space callBuffer
 	body, err := encodeCall(nil, sent)
-	if err != nil || !space.decode(body, new(zoneCache)) {
+	if err != nil || !space.decode(body, new(limiter.LimitReader)) {
 		t.Fatalf("cannot carry %+v: %v", sent, err)
 	}
 	if space.limits[0].Count != count {

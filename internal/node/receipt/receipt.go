@@ -8,7 +8,6 @@ import (
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
-	"github.com/murmurate/murmurate/transport"
 )
 
 // Errors of a receipt, matched with errors.Is.
@@ -127,7 +126,7 @@ type Cost struct {
 // Signer signs and opens receipts. It is safe for concurrent use.
 type Signer struct {
 	tokens token.Signer
-	limits transport.LimitReader
+	limits limiter.LimitReader
 }
 
 // NewSigner returns a Signer that signs with t.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/transport"
 )
 
 // The version is the first byte of a receipt. Numbers are little-endian or
@@ -19,7 +18,7 @@ import (
 //	for each part: subject (2 x uint64), place and flags (uint8), charged
 //	(uvarint, flagged for an inline limit), policy, limits (uint8)
 //	for each limit: name, unit (uint8), the name of a money or custom unit, and the
-//	output of transport.AppendLimit, in which the first limit's count is flagged for Recorded
+//	output of limiter.AppendLimit, in which the first limit's count is flagged for Recorded
 //	after the limits of a part with flagCosts, for each limit: two cost names,
 //	charged (uvarint)
 //	with flagQuote: the quote; see quote.go
@@ -85,7 +84,7 @@ func (p *Part) append(b []byte) ([]byte, error) {
 			b = codec.AppendShort(b, p.Limits[i].UnitName)
 		}
 		start := len(b)
-		b, err = transport.AppendLimit(b, &p.Limits[i])
+		b, err = limiter.AppendLimit(b, &p.Limits[i])
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +105,7 @@ func (p *Part) append(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// countOffset is where the output of transport.AppendLimit has the count, a uvarint. The flag for Recorded
+// countOffset is where the output of limiter.AppendLimit has the count, a uvarint. The flag for Recorded
 // is there because a node of release 0.7 looks for it there.
 const countOffset = 2
 
@@ -154,7 +153,7 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 }
 
 // readPart decodes one part into p. It sets d.Bad if the part is invalid.
-func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
+func readPart(d *codec.Reader, p *Part, limits *limiter.LimitReader) {
 	p.Subject.Hi = d.Uint64()
 	p.Subject.Lo = d.Uint64()
 	place := d.Uint8()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/transport"
 )
 
 // The flags of a call.
@@ -51,7 +50,7 @@ func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 		b = append(b, flags, byte(charge.Origin))
 		b = codec.AppendWords(b, charge.Tag)
 		b = codec.AppendVarints(b, charge.Cost, int64(charge.Cooldown))
-		b, err = transport.AppendLimit(b, charge.Limit)
+		b, err = limiter.AppendLimit(b, charge.Limit)
 		if err != nil {
 			return nil, err
 		}
@@ -104,9 +103,9 @@ func readTransfer(r *codec.Reader, charges int) *limiter.Adjustment {
 }
 
 // limits caches the time zones of all stored calls.
-var limits transport.LimitReader
+var limits limiter.LimitReader
 
-// ReadLimit decodes the result of [transport.AppendLimit].
+// ReadLimit decodes the result of [limiter.AppendLimit].
 func ReadLimit(r *codec.Reader) *limiter.Limit {
 	limit := new(limiter.Limit)
 	rest, ok := limits.Read(r.Rest, limit)

@@ -106,7 +106,7 @@ func descriptionOf(l *limiter.Limit) ledger.LimitDescription {
 // listedLimit describes a limit to an owner, which need not have the policy.
 type listedLimit struct {
 	ledger.LimitDescription
-	// Encoded is the result of transport.AppendLimit.
+	// Encoded is the result of limiter.AppendLimit.
 	Encoded []byte
 	// Dates is the query's date in the limit's time zone, or zero.
 	Dates span

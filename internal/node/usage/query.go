@@ -11,7 +11,6 @@ import (
 	"github.com/murmurate/murmurate/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
-	"github.com/murmurate/murmurate/transport"
 )
 
 const defaultPageSize = 1000
@@ -124,10 +123,10 @@ func (s *Service) checkLimitName(ctx context.Context, q *policy.UsageQuery, limi
 
 func describe(l limiter.Limit, dates span) listedLimit {
 	// Only a lone node can have a time zone that cannot be encoded. UTC is near enough to find a period's start.
-	encoded, err := transport.AppendLimit(nil, &l)
+	encoded, err := limiter.AppendLimit(nil, &l)
 	if err != nil {
 		l.Zone = nil
-		encoded, _ = transport.AppendLimit(nil, &l)
+		encoded, _ = limiter.AppendLimit(nil, &l)
 	}
 	return listedLimit{LimitDescription: descriptionOf(&l), Encoded: encoded, Dates: dates}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/transport"
 )
 
 var errRecord = errors.New("a record of the node's share cannot be read")
@@ -62,7 +61,7 @@ func (m *Machine) canStore(call *limiter.Call) error {
 func checkLimits(call *limiter.Call) error {
 	var buf [128]byte
 	for _, c := range call.Charges {
-		if _, err := transport.AppendLimit(buf[:0], c.Limit); err != nil {
+		if _, err := limiter.AppendLimit(buf[:0], c.Limit); err != nil {
 			return err
 		}
 	}

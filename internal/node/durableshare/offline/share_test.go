@@ -10,7 +10,6 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/transport"
 )
 
 var (
@@ -345,7 +344,7 @@ func TestRecordsOfEarlierReleases(t *testing.T) {
 	s := newTrial(t)
 	end := uint64(periodEnd(&daily, s.now.Wall))
 	put := func(kind, flags byte, id, number uint64, cost, extra int64) {
-		value, err := transport.AppendLimit(codec.AppendWords([]byte{flags}, number, number, daily.Tag(), uint64(cost), uint64(extra), end), &daily)
+		value, err := limiter.AppendLimit(codec.AppendWords([]byte{flags}, number, number, daily.Tag(), uint64(cost), uint64(extra), end), &daily)
 		s.must(err)
 		s.records[string(codec.AppendWords([]byte{kind}, 1, 2, id, id))] = value
 	}

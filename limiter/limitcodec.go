@@ -1,4 +1,4 @@
-package transport
+package limiter
 
 import (
 	"encoding/binary"
@@ -9,8 +9,12 @@ import (
 	"unique"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
-	"github.com/murmurate/murmurate/limiter"
 )
+
+// This file has the encoding of a limit. Peers, receipts and stored data all use it, so it never changes.
+
+// MaxZoneBytes bounds the name of a time zone in an encoded limit.
+const MaxZoneBytes = 64
 
 // durableBit is set in the alignment byte of a durable limit.
 const durableBit = 0x80
@@ -31,15 +35,15 @@ const (
 // AppendLimit appends the fields of l that an owner needs: all except the name, which the tag
 // covers, and a unit other than money, which does not affect decisions. It returns an error if
 // other nodes cannot load the limit's time zone by name.
-func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
+func AppendLimit(b []byte, l *Limit) ([]byte, error) {
 	if !hasPortableZone(l) {
-		return b, fmt.Errorf("transport: zone %q of limit %q: other nodes cannot know it; use a name of the time zone database", l.Zone, l.Name)
+		return b, fmt.Errorf("zone %q of limit %q: other nodes cannot know it; use a name of the time zone database", l.Zone, l.Name)
 	}
 	align := byte(l.Align)
 	if l.Durable {
 		align |= durableBit
 	}
-	if l.Soft || l.Unit == limiter.Money || l.NotifyAt[0] != 0 || l.StartsAt != 0 {
+	if l.Soft || l.Unit == Money || l.NotifyAt[0] != 0 || l.StartsAt != 0 {
 		align |= billingBit
 	}
 	if l.SpillTo != "" {
@@ -55,7 +59,7 @@ func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
 	if align&spillBit != 0 {
 		b = codec.AppendShort(b, l.SpillTo)
 	}
-	if l.Align != limiter.AlignCalendar {
+	if l.Align != AlignCalendar {
 		return b, nil
 	}
 	b = append(b, byte(l.Calendar))
@@ -72,17 +76,17 @@ type LimitReader struct{ zones zoneCache }
 
 // Read decodes a limit, without its name, from the front of b into l, and returns the remaining
 // bytes. ok is false if b does not start with a valid limit.
-func (r *LimitReader) Read(b []byte, l *limiter.Limit) (rest []byte, ok bool) {
+func (r *LimitReader) Read(b []byte, l *Limit) (rest []byte, ok bool) {
 	d := codec.Reader{Rest: b}
-	ok = decodeLimit(&d, l, &r.zones)
+	ok = r.Decode(&d, l)
 	return d.Rest, ok
 }
 
-// decodeLimit reads a limit and reports whether it is valid.
-func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
-	*l = limiter.Limit{Algorithm: limiter.Algorithm(d.Uint8())}
+// Decode is like Read, for a limit within a larger message.
+func (r *LimitReader) Decode(d *codec.Reader, l *Limit) bool {
+	*l = Limit{Algorithm: Algorithm(d.Uint8())}
 	align := d.Uint8()
-	l.Align = limiter.Align(align &^ (durableBit | billingBit | spillBit))
+	l.Align = Align(align &^ (durableBit | billingBit | spillBit))
 	l.Durable = align&durableBit != 0
 	l.Count = int64(d.Uvarint())
 	l.Period = time.Duration(d.Uvarint())
@@ -93,11 +97,11 @@ func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
 	if align&spillBit != 0 {
 		l.SpillTo = unique.Make(string(d.Short())).Value() // interned, to allocate nothing
 	}
-	if l.Align == limiter.AlignCalendar {
-		l.Calendar = limiter.Calendar(d.Uint8())
+	if l.Align == AlignCalendar {
+		l.Calendar = Calendar(d.Uint8())
 		l.Anchor = int(d.Uvarint())
 		if name := d.Short(); len(name) > 0 {
-			zone, err := z.find(name)
+			zone, err := r.zones.find(name)
 			if err != nil {
 				return false
 			}
@@ -109,7 +113,7 @@ func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
 
 // appendBilling appends a byte of flags, the thresholds and StartsAt in ns (uvarints), and the
 // currency of a money limit.
-func appendBilling(b []byte, l *limiter.Limit) []byte {
+func appendBilling(b []byte, l *Limit) []byte {
 	thresholds := l.NotifyAt[:]
 	if end := slices.Index(thresholds, 0); end >= 0 {
 		thresholds = thresholds[:end]
@@ -118,7 +122,7 @@ func appendBilling(b []byte, l *limiter.Limit) []byte {
 	if l.Soft {
 		flags |= billingSoft
 	}
-	if l.Unit == limiter.Money {
+	if l.Unit == Money {
 		flags |= billingMoney
 	}
 	b = append(b, flags)
@@ -126,14 +130,14 @@ func appendBilling(b []byte, l *limiter.Limit) []byte {
 		b = binary.AppendUvarint(b, uint64(percent))
 	}
 	b = binary.AppendUvarint(b, uint64(l.StartsAt))
-	if l.Unit == limiter.Money {
+	if l.Unit == Money {
 		b = codec.AppendShort(b, l.UnitName)
 	}
 	return b
 }
 
 // decodeBilling reads the output of appendBilling into l.
-func decodeBilling(d *codec.Reader, l *limiter.Limit) {
+func decodeBilling(d *codec.Reader, l *Limit) {
 	flags := d.Uint8()
 	n := int(flags >> billingLengthShift)
 	if n > len(l.NotifyAt) {
@@ -146,16 +150,16 @@ func decodeBilling(d *codec.Reader, l *limiter.Limit) {
 	l.Soft = flags&billingSoft != 0
 	l.StartsAt = time.Duration(d.Uvarint())
 	if flags&billingMoney != 0 {
-		l.Unit = limiter.Money
+		l.Unit = Money
 		l.UnitName = unique.Make(string(d.Short())).Value() // interned, to allocate nothing
 	}
 }
 
 // hasPortableZone reports whether a peer can load the limit's time zone by its name.
-func hasPortableZone(l *limiter.Limit) bool {
+func hasPortableZone(l *Limit) bool {
 	if l.Zone == nil {
 		return true
 	}
 	name := l.Zone.String()
-	return name != time.Local.String() && len(name) <= maxZoneBytes
+	return name != time.Local.String() && len(name) <= MaxZoneBytes
 }

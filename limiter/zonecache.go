@@ -1,4 +1,4 @@
-package transport
+package limiter
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 // a zone is loaded again for each call.
 const maxZones = 1024
 
-var errZone = errors.New("not the name of a time zone that every node can load")
+var errZoneName = errors.New("not the name of a time zone that every node can load")
 
 // zoneCache caches time zones by name, because loading one reads a file.
 type zoneCache struct {
@@ -27,12 +27,12 @@ func (z *zoneCache) find(name []byte) (*time.Location, error) {
 	if zone != nil {
 		return zone, nil
 	}
-	if len(name) == 0 || len(name) > maxZoneBytes || string(name) == time.Local.String() {
-		return nil, errZone
+	if len(name) == 0 || len(name) > MaxZoneBytes || string(name) == time.Local.String() {
+		return nil, errZoneName
 	}
 	zone, err := time.LoadLocation(string(name))
 	if err != nil {
-		return nil, errZone
+		return nil, errZoneName
 	}
 	z.mu.Lock()
 	defer z.mu.Unlock()
