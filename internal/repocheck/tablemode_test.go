@@ -1,4 +1,4 @@
-package murmurate_test
+package repocheck
 
 import (
 	"bytes"

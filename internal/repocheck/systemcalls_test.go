@@ -1,4 +1,4 @@
-package murmurate_test
+package repocheck
 
 import (
 	"go/ast"
@@ -54,6 +54,6 @@ func TestSocketErrorsAreRecognizedInOnePlace(t *testing.T) {
 
 func TestOnlyTestsCanSkipSyncs(t *testing.T) {
 	t.Parallel()
-	forbidInProduct(t, regexp.MustCompile(`\.SkipForTests$`), "a real node must always sync",
+	forbidInProduct(t, regexp.MustCompile(`\.SkipSyncsForTests$`), "a real node must always sync",
 		"internal/testkit/clusters.go", "internal/testkit/diskfault")
 }

@@ -1,4 +1,4 @@
-package murmurate_test
+package repocheck
 
 import (
 	"go/ast"
@@ -29,32 +29,32 @@ const (
 // The first line has only internal/base, so its helpers import nothing else of ours.
 const layers = `
 internal/base
-internal/invariants internal/timing internal/limits limiter limiter/keyspace limiter limiter/keyspace internal/httpsyntax policy/denial internal/httpsyntax
-limiter ring internal/overload limiter limiter limiter limiter policy/tokenusage policy
+health internal/invariants internal/timing internal/httpsyntax limiter/keyspace policy/denial
+limiter ring internal/overload policy/tokenusage
 policy
-internal/access internal/store/backupfile policy config/diff config/syntax internal/cost internal/doctor internal/resources internal/waiter internal/web internal/activity internal/auditlog internal/activity/topkeys internal/budget internal/budget
-internal/cluster transport journal
-cluster
+config/diff config/syntax internal/access internal/activity internal/auditlog internal/doctor internal/graceful internal/resources internal/store/backupfile internal/waiter
+httpapi/jwtclaims httpapi/request httpapi/response httpapi/routescope httpapi/wire internal/budget
+cluster transport internal/store/boltfile internal/store/wal
+internal/store
 internal/node client httpapi
 .
-config internal/monitor observe
-internal/serve server
+config observe
+server
 internal/cli cmd
-internal/testkit testcluster
+integration internal/repocheck internal/testkit testcluster
 `
 
 // separate lists packages that must not import others although the layers allow it.
 const separate = `
-internal/cluster           < transport journal policy
-cluster                    < transport journal policy
-transport                  < internal/cluster journal policy
-journal                    < transport policy cluster cluster/replication cluster/share cluster/hotkey cluster/membership cluster/overrides cluster/ownership cluster/share cluster/route
+cluster           < transport internal/store policy httpapi
+transport         < cluster internal/store policy httpapi
+internal/store    < transport httpapi cluster/hotkey cluster/membership cluster/route
 cluster/ledger    < cluster/replication cluster/membership
-cluster/ownership < limiter ring internal/base internal/cluster limiter internal/limits internal/overload internal/resources internal/timing/tick
+cluster/ownership < limiter ring cluster internal/base internal/overload internal/resources internal/timing/tick
 cluster/route     < cluster/replication cluster/ownership
-cluster/share  < cluster/replication cluster/ownership
-httpapi                    < internal/node cluster internal/cluster transport journal
-client                     < internal/node cluster internal/cluster transport journal httpapi
+cluster/share     < cluster/replication cluster/ownership
+httpapi           < internal/node cluster transport internal/store/wal
+client            < internal/node cluster transport internal/store httpapi/internal httpapi/jwtclaims httpapi/request httpapi/response
 `
 
 // thirdPartyRules says which package may import which other module. Any package may use xxhash.
@@ -62,7 +62,7 @@ const thirdPartyRules = `
 ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 cluster/membership < github.com/hashicorp/memberlist
-journal       < golang.org/x/sys
+internal/store < golang.org/x/sys
 internal/base/plaintext < golang.org/x/text
 internal/base/socket < golang.org/x/sys
 internal/base/uptime < golang.org/x/sys
@@ -89,7 +89,7 @@ server/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/
 
 // pure packages take the time as an argument and start no goroutine.
 var pure = []string{
-	"limiter", "ring", "policy", "limiter/keyspace", "cluster/clock", "cluster/hotkey", "cluster/ownership",
+	"limiter", "ring", "policy", "cluster/clock", "cluster/hotkey", "cluster/ownership",
 	"cluster/overrides/internal/replica", "internal/testkit/ownershipsim", "internal/node/durableshare/offline",
 }
 
