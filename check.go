@@ -2,8 +2,10 @@ package murmurate
 
 import (
 	"context"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/waiter"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -158,4 +160,128 @@ func (n *Node) SettleCostsSoon(receiptText string, actual policy.Costs) {
 // SettleUsageSoon is SettleCostsSoon with the settlement of SettleUsage. It does not keep s.
 func (n *Node) SettleUsageSoon(receiptText string, s policy.Settlement) {
 	n.impl().Engine().SettleSoon(receiptText, decide.ProviderUsage(s))
+}
+
+// Errors, matched with errors.Is.
+var (
+	// ErrNever is returned by Wait if the request costs more than a limit can ever hold, or more
+	// than is left of a lifetime limit.
+	ErrNever = waiter.ErrNever
+	// ErrClosed means that the node is closed. Checks return it with the failure mode's decision,
+	// but no longer admit from the node's share.
+	ErrClosed = decide.ErrClosed
+)
+
+// Wait blocks until the named policy admits a request of key, and charges the policy's default
+// cost. The error is nil exactly if the request was admitted. The delay of a leaky bucket has
+// passed by then.
+//
+// Wait returns as soon as waiting cannot help: with ErrNever, with context.DeadlineExceeded if ctx
+// would end before the request could pass, with ctx's error, with ErrClosed, or with a
+// policy.ErrInput. Nothing was charged then, unless ctx ended during a leaky bucket's delay,
+// or the owner was unreachable and the failure mode denied. The decision is the last one made.
+// To tell whether ctx would end too soon, Wait counts the callers before it on this node.
+//
+// Callers that wait on one node for one key are admitted in order of arrival, whatever their costs.
+// If the limit has room for several, they check at the same time, and only those can pass each other.
+// Callers wait for a policy's cooldown to end, and never start or extend one. They also wait for a
+// [Node.Pause], even if it begins during their delay.
+//
+// Nodes and clients that wait for one token or leaky bucket with equal costs take turns. To let
+// the others go first, a call on an empty bucket can be admitted up to 200 ms late.
+//
+// At a token bucket, Wait can reserve its token up to 5 ms ahead, so that a small burst loses none of
+// the rate. In that time, it sees neither a new pause nor the end of ctx.
+func (n *Node) Wait(ctx context.Context, policyName, key string) (policy.Decision, error) {
+	return n.impl().Waits().Wait(ctx, policy.Request{Policy: policyName, Key: key})
+}
+
+// WaitN is Wait with a cost. With 0 units it waits until a request of cost 1 would pass, and
+// charges nothing.
+func (n *Node) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
+	return policy.DecideUnits(ctx, n.WaitCheck, policy.Request{Policy: policyName, Key: key}, units)
+}
+
+// WaitCheck is Wait for any request that Check accepts, such as one with named costs, attributes
+// or a receipt. Callers on one node with the same policies and keys are admitted in order of arrival.
+func (n *Node) WaitCheck(ctx context.Context, r policy.Request) (policy.Decision, error) {
+	return n.impl().Waits().Wait(ctx, r)
+}
+
+// WaitAcquire is Acquire that waits until every limit admits r. The lease is nil exactly if there
+// is an error. The errors are Wait's.
+//
+// Callers on one node with the same policies and keys are served in order of arrival. Only the first
+// of them polls, every 10 to 20 ms, so the nodes of a cluster get about equal shares of freed slots.
+// Acquire does not join this queue.
+func (n *Node) WaitAcquire(ctx context.Context, r policy.Request) (Lease, policy.Decision, error) {
+	return n.impl().Waits().WaitAcquire(ctx, r)
+}
+
+// Lease is a slot of a concurrency limit, as [Node.Acquire] returns it. [policy.Lease] has its methods.
+type Lease = policy.Lease
+
+// Acquire is Check that also takes a slot of each concurrency limit that applies. The lease holds
+// the slots until it is released:
+//
+//	lease, d, err := node.Acquire(ctx, policy.Request{Policy: "api", Key: "user:42"})
+//	if lease == nil {
+//		return // denied or invalid: see d and err
+//	}
+//	defer lease.Release(ctx)
+//
+// The node renews the lease at a third of its TTL until it is released or the node closes. If the
+// process dies, the slots are freed after the TTL. A lease that could not be renewed in time is
+// lost, and closes its Done channel.
+//
+// The lease is nil exactly if the request was not admitted. The errors are Check's, and a
+// policy.ErrInput if no applicable policy has a concurrency limit. If an owner is unreachable, the
+// failure mode decides: local gives a slot of this node's share, and allow a lease without a slot.
+// If ctx is canceled, a request with an ID is denied, and its charges are undone.
+//
+// With r.Receipt, the other limits are charged an estimate. With r.Peek as well, they are charged
+// nothing yet, but each must have one unit left. Without r.Receipt, r.Peek is ignored. Slots are
+// released, not settled.
+func (n *Node) Acquire(ctx context.Context, r policy.Request) (Lease, policy.Decision, error) {
+	return n.impl().Leases().Acquire(ctx, &r, false)
+}
+
+// Grant is Acquire for a holder in another process, which renews and releases the lease itself by
+// its token, at any node. The errors are Acquire's.
+func (n *Node) Grant(ctx context.Context, r policy.Request) (policy.Grant, error) {
+	return n.impl().Leases().Grant(ctx, r)
+}
+
+// Renew extends a lease from Grant by ttl from now, or by its previous TTL if ttl is 0. text is the
+// lease's token, which stays the same. Any node can renew it.
+//
+// A policy.ErrInput means that the token is invalid, or ttl is longer than a limit permits.
+// policy.ErrLapsed means that the lease has lost its slots for good. After any other error an owner
+// is unreachable, and the lease lasts until its previous TTL ends: try again before that.
+func (n *Node) Renew(ctx context.Context, text string, ttl time.Duration) (policy.Grant, error) {
+	return n.impl().Leases().Renew(ctx, text, ttl)
+}
+
+// Release frees the slots of a lease by its token, at any node, and reports whether all are known
+// to be free. If an owner is unreachable, this node retries in the background, and the slot is
+// freed after its TTL at the latest. Releasing again does nothing. The error is a policy.ErrInput
+// for an invalid token.
+func (n *Node) Release(ctx context.Context, text string) (released bool, err error) {
+	return n.impl().Leases().Release(ctx, text)
+}
+
+// Pause makes every node deny the key of r for the given time, at most [limiter.MaxPause] (an hour).
+// Call it when a provider answers with Retry-After, so that all processes wait:
+//
+//	_, err := node.Pause(ctx, policy.Request{Policy: "provider", Key: "account"}, retryAfter)
+//
+// r selects policies and keys as it does for Check. A pause charges nothing and never shortens an
+// earlier one. Wait and WaitAcquire wait for it, settlements and releases still work, and Reset
+// ends it. It has no effect on an exempt or unlimited key.
+//
+// The Decision is what a check would now see. The error is a policy.ErrInput if r is invalid or
+// length is not positive. Any other error means that the key's owner did not answer, so other nodes
+// may not know of the pause yet.
+func (n *Node) Pause(ctx context.Context, r policy.Request, length time.Duration) (policy.Decision, error) {
+	return n.impl().Pause(ctx, r, length)
 }
