@@ -285,3 +285,14 @@ func (n *Node) Release(ctx context.Context, text string) (released bool, err err
 func (n *Node) Pause(ctx context.Context, r policy.Request, length time.Duration) (policy.Decision, error) {
 	return n.impl().Pause(ctx, r, length)
 }
+
+// CheckReceipt returns a policy.ErrInput unless the receipt is valid, and scope has all its policies.
+// The HTTP API uses it for tokens with a scope.
+func (n *Node) CheckReceipt(receipt string, scope *policy.Scope) error {
+	return n.impl().Engine().CheckReceipt(receipt, scope)
+}
+
+// CheckLease is like [Node.CheckReceipt], for a concurrency lease.
+func (n *Node) CheckLease(lease string, scope *policy.Scope) error {
+	return n.impl().Leases().CheckScope(lease, scope)
+}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"weak"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/httpapi"
@@ -56,7 +55,7 @@ var processNode = sync.OnceValue(func() *Node {
 	if err != nil { // it opens no port and no file
 		panic("murmurate: " + err.Error())
 	}
-	scope := routescope.Of(n)
+	scope := n.LimitScope()
 	scope.Private = true
 	scope.WhyAlone = whyProcessIsAlone
 	return n
@@ -65,20 +64,23 @@ var processNode = sync.OnceValue(func() *Node {
 // joinsCluster is set once this process has started a node that can have peers.
 var joinsCluster atomic.Bool
 
+// LimitScope returns what the one-line limits of this node have in common. It is for package httpapi.
+func (n *Node) LimitScope() *routescope.Scope { return n.impl().LimitScope() }
+
 // prepareLimits tells the limits of a new node where to log, and when to warn.
 func (n *Node) prepareLimits(o *Options) {
-	scope := routescope.Of(n)
-	scope.Logger = weak.Make(o.Logger)
+	scope := n.LimitScope()
+	scope.Logger = o.Logger
 	scope.Alone = o.Alone
 	scope.Shared = !o.Alone && len(o.Join) > 0
 	if !o.Alone {
-		scope.WhyAlone = whyNodeIsAlone
+		scope.WhyAlone = n.whyAlone
 		joinsCluster.Store(true)
 	}
 }
 
 // whyProcessIsAlone returns a warning if the user seems to expect processNode to use a cluster.
-func whyProcessIsAlone(any) string {
+func whyProcessIsAlone() string {
 	const fact = "the functions Limit and NewLimiter count in this process only"
 	switch {
 	case os.Getenv("MURMURATE_CLUSTER_JOIN") != "":
@@ -91,9 +93,8 @@ func whyProcessIsAlone(any) string {
 	return ""
 }
 
-// whyNodeIsAlone returns a warning if a *Node reaches no other member.
-func whyNodeIsAlone(node any) string {
-	n := node.(*Node)
+// whyAlone returns a warning if the node reaches no other member.
+func (n *Node) whyAlone() string {
 	others := 0
 	for _, member := range n.Members() {
 		present := member.Reachable || member.State == cluster.StateActive

@@ -174,7 +174,7 @@ func TestLimitWarnsIfTheProcessHasStartedAClusterNode(t *testing.T) {
 	defer node.Close(t.Context())
 
 	// Another test may have logged the warning already. None runs now, since this one is not parallel.
-	routescope.Of(murmurate.ProcessNode()).Warnings = routescope.Warnings{}
+	murmurate.ProcessNode().LimitScope().Warnings = routescope.Warnings{}
 	var log testkit.Log
 	murmurate.Limit("5/min", httpapi.WithLogger(log.Logger()))
 	wantWarning(t, &log, "use node.Limit")
@@ -187,11 +187,6 @@ func TestAClosedNodeIsFreedAlthoughItsLoggerRefersToIt(t *testing.T) {
 	}
 	app := &application{Handler: slog.DiscardHandler}
 	app.node = testkit.Value(murmurate.Start(t.Context(), murmurate.Options{Alone: true, Logger: slog.New(app)}))
-	runtime.GC()
-	if routescope.Of(app.node).Logger.Value() == nil {
-		t.Error("the limits of a running node have lost its logger")
-	}
-
 	testkit.Must(t, app.node.Close(t.Context()))
 	closed := weak.Make(app.node)
 	testkit.Eventually(t, "the node to be freed", func() bool {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 	"github.com/murmurate/murmurate/limiter"
@@ -47,7 +46,7 @@ func wantStatuses(t *testing.T, h http.Handler, requests ...string) {
 func limitThrough(t *testing.T, api http.Handler) limitFunc {
 	t.Helper()
 	c := clientOf(t, api)
-	routescope.Of(c).Shared = false
+	c.LimitScope().Shared = false
 	return func(rate string, opts ...httpapi.Option) func(http.Handler) http.Handler {
 		return httpapi.Limit(c, rate, opts...)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/graceful"
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/policy"
@@ -13,6 +14,11 @@ import (
 
 // Node is one member of a cluster, or a cluster of one. Its methods are safe for concurrent use.
 type Node node.Node
+
+var (
+	_ httpapi.Node      = (*Node)(nil)
+	_ httpapi.Overrides = (*Node)(nil)
+)
 
 func (n *Node) impl() *node.Node { return (*node.Node)(n) }
 

@@ -36,17 +36,18 @@ var (
 // Client sends checks to the nodes of one cluster. It is safe for concurrent use. Share
 // one Client in a program, so that its calls can be batched.
 type Client struct {
-	options  Options
-	token    atomic.Pointer[string]
-	pool     *remote.Pool
-	batcher  remote.Batcher
-	retrier  remote.Batcher // for calls with an ID, whose batches may be sent again
-	waits    waiter.Scheduler
-	outlines outlines
-	denials  denialCache
-	flood    flood
-	meter    overload.Meter // probes only when a call is late
-	watching sync.Once
+	limitScope *routescope.Scope
+	options    Options
+	token      atomic.Pointer[string]
+	pool       *remote.Pool
+	batcher    remote.Batcher
+	retrier    remote.Batcher // for calls with an ID, whose batches may be sent again
+	waits      waiter.Scheduler
+	outlines   outlines
+	denials    denialCache
+	flood      flood
+	meter      overload.Meter // probes only when a call is late
+	watching   sync.Once
 
 	local         *localcount.Counters
 	localLog      logsample.Sampler[struct{}]
@@ -72,7 +73,7 @@ func newClient(o Options, dial func(ctx context.Context, network, address string
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{options: o, flood: flood{timeout: o.Timeout}}
+	c := &Client{options: o, flood: flood{timeout: o.Timeout}, limitScope: routescope.New()}
 	if err := c.SetToken(o.Token); err != nil {
 		return nil, err
 	}
@@ -85,7 +86,7 @@ func newClient(o Options, dial func(ctx context.Context, network, address string
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
 	})
-	routescope.Of(c).NoteServers(urls)
+	c.limitScope.NoteServers(urls)
 	c.connectBatcher(&c.batcher, false)
 	c.connectBatcher(&c.retrier, true)
 	c.waits = waiter.Scheduler{Checker: waitBackend{c}, Leases: waitBackend{c}, Closing: c.life.Done(), Closed: ErrClosed, Final: ErrUncertain}
@@ -127,3 +128,6 @@ func (c *Client) header(contentType string) http.Header {
 	}
 	return h
 }
+
+// LimitScope returns what the one-line limits of this client have in common. It is for package httpapi.
+func (c *Client) LimitScope() *routescope.Scope { return c.limitScope }

@@ -23,10 +23,8 @@ import (
 )
 
 var (
-	_ httpapi.Checker      = (*client.Client)(nil)
-	_ httpapi.Acquirer     = (*client.Client)(nil)
-	_ httpapi.CostsSettler = (*client.Client)(nil)
-	_ httpapi.Waiter       = (*client.Client)(nil)
+	_ httpapi.Checker = (*client.Client)(nil)
+	_ httpapi.Waiter  = (*client.Client)(nil)
 )
 
 func TestCheckAllAnswersAsANode(t *testing.T) {

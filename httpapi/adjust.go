@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"slices"
 
@@ -20,11 +19,6 @@ const (
 
 var adjustNames = []string{"policy", "key", "attributes", "tier", "cost", "costs", "amounts", "id"}
 
-// adjustNode is a Node that serves POST /v1/adjust, as murmurate.Node does.
-type adjustNode interface {
-	Adjust(ctx context.Context, a policy.Adjustment) (policy.Decision, error)
-}
-
 // adjust serves POST /v1/adjust. Whether an adjustment needs admin access is decided from the very
 // value that the node gets, so no spelling can get around it.
 func (a *API) adjust(w http.ResponseWriter, r *http.Request) {
@@ -38,7 +32,7 @@ func (a *API) adjust(w http.ResponseWriter, r *http.Request) {
 	if restricted && !a.permit(w, r, access.Manage) {
 		return
 	}
-	d, err := a.node.(adjustNode).Adjust(r.Context(), adjustment)
+	d, err := a.node.Adjust(r.Context(), adjustment)
 	a.auditAdjustment(r, &adjustment, restricted, &d, err)
 	a.writeAdjusted(w, r, &d, err)
 }

@@ -27,7 +27,7 @@ func (a *API) appendAnswer(b []byte, c *admitCall, response *recorder) []byte {
 	allowed := c.free
 	decided := false
 	if errors.Is(c.checkErr, policy.ErrInput) {
-		a.refusals.RefuseInput(response, c.described.Request, c.checkErr)
+		a.responder.RefuseInput(response, c.described.Request, c.checkErr)
 	} else if !c.free {
 		a.recordDecision(response, c)
 		allowed = d.Allowed
@@ -87,13 +87,9 @@ func (a *API) recordDecision(w *recorder, c *admitCall) {
 		d.Policy = policy.InlineName // a policy of the same name must not supply its custom denial
 	}
 
-	var room [response.UsualLimits]response.Limit
-	limits := response.MergeLimits(room[:0], &d)
-	a.headers.WriteLimits(w.header, limits)
+	answer := a.responder.SetHeaders(w.header, r, response.Decided{Decision: &d})
 	if !d.Allowed {
-		a.refusals.Deny(w, r, &d, limits)
-	} else if len(limits) > 0 {
-		a.cors.Admit(w.header, r.Header)
+		a.responder.Deny(w, r, &answer)
 	}
 }
 

@@ -75,7 +75,7 @@ func (a *API) admitAll(ctx context.Context, buf *buffers, calls []*admitCall) {
 		buf.checks = append(buf.checks, c.Request)
 	}
 	if len(together) > 0 {
-		buf.outcomes = a.checkAll(ctx, buf.outcomes, buf.checks)
+		buf.outcomes = a.node.CheckAllInto(ctx, buf.outcomes, buf.checks)
 	}
 	for i, c := range together {
 		c.grant.Decision = buf.outcomes[i].Decision

@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/config/diff"
+	"github.com/murmurate/murmurate/internal/activity/topkeys"
+
 	"github.com/murmurate/murmurate/httpapi/request"
 	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/access"
@@ -16,38 +19,6 @@ import (
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/policy/routelimit"
 )
-
-// Node decides the checks of an [API]. It must be safe for concurrent use. *murmurate.Node
-// implements it.
-type Node interface {
-	// Check decides one request. If the error is policy.ErrInput, nothing was decided or
-	// charged. With any other error, the policy's failure mode made the decision.
-	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
-	// CheckAll decides each request as Check would, and returns the outcomes in the same order. It
-	// must not retain rs. If the Node also has the CheckAllInto method of murmurate.Node, batches
-	// use that.
-	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
-	// Settle replaces a receipt's estimated cost with the actual cost, once. If the error is
-	// policy.ErrInput (such as policy.ErrReceiptExpired), the receipt or the cost is invalid
-	// and nothing changed. After any other error the settlement may be incomplete, and calling
-	// Settle again completes it.
-	Settle(ctx context.Context, receipt string, actual int64) (policy.Decision, error)
-	// Reset clears the counters of a key, under each of its policy.Set.LookupKeys, and returns
-	// what a check would then see. After an error the counters may not have been reset.
-	Reset(ctx context.Context, policyName, key string) (policy.Decision, error)
-	// Grant decides one request and, if it is admitted, gives it a lease on its concurrency
-	// limits. Its errors are those of Check.
-	Grant(ctx context.Context, r policy.Request) (policy.Grant, error)
-	// Renew restarts the TTL of a lease. The error is policy.ErrInput if the token is invalid
-	// or ttl is too long, and policy.ErrLapsed if the lease is lost. After any other error the
-	// state of the lease is unknown.
-	Renew(ctx context.Context, token string, ttl time.Duration) (policy.Grant, error)
-	// Release frees the slots of a lease and reports whether all are free. The only error is a
-	// policy.ErrInput for an invalid token.
-	Release(ctx context.Context, token string) (released bool, err error)
-	// Policies returns the policies in force.
-	Policies() *policy.Set
-}
 
 // Options configures an [API].
 type Options struct {
@@ -69,6 +40,10 @@ type Options struct {
 	Explain func(r policy.Request) []policy.Explanation
 	// Overrides manages run-time overrides. Nil: their endpoints do not exist.
 	Overrides Overrides
+	// TopKeys answers GET /v1/top, and CompareConfig POST /v1/config/diff. Package server sets them.
+	// Nil: the endpoint does not exist.
+	TopKeys       func(ctx context.Context, q topkeys.Query) topkeys.Report
+	CompareConfig func(next diff.Outline) (diff.Diff, error)
 	// Ready answers GET /readyz. Nil: always ready.
 	Ready func() Readiness
 	// Metrics answers GET /metrics. Nil: the endpoint does not exist.
@@ -104,8 +79,7 @@ type Options struct {
 	NoInlineLimits bool
 	// Logger receives an audit line for each administrative change, whatever its level is, and
 	// throttled warnings about denied access and untrusted gateways. Keys are
-	// never logged. Their fingerprints are, if Node has the Fingerprint method
-	// of murmurate.Node. Nil: nothing is logged.
+	// never logged. Their fingerprints are. Nil: nothing is logged.
 	Logger *slog.Logger
 }
 
@@ -121,6 +95,8 @@ type API struct {
 	overrides Overrides
 	cluster   func(policyName, key string) (ClusterStatus, error)
 	explain   func(r policy.Request) []policy.Explanation
+	topKeys   func(ctx context.Context, q topkeys.Query) topkeys.Report
+	compare   func(next diff.Outline) (diff.Diff, error)
 	outline   *atomic.Pointer[encodedOutline]
 
 	// These are set only in the copies.
@@ -142,7 +118,7 @@ type shared struct {
 	dashboard http.Handler
 	headers   *response.HeaderWriter
 	cors      *response.Origins
-	refusals  *response.RefusalWriter
+	responder *response.Responder
 	openAdmin bool
 	budget    *budget.Budget
 	log       *slog.Logger
@@ -160,7 +136,15 @@ type shared struct {
 // New returns the API for o.Node. It does not listen; pass [API.Handler] to a server.
 func New(o Options) *API {
 	noteWideProxies(o.Node, o.Client)
-	a := &API{node: o.Node, overrides: o.Overrides, cluster: o.Cluster, explain: o.Explain, outline: new(atomic.Pointer[encodedOutline])}
+	a := &API{
+		node:      o.Node,
+		overrides: o.Overrides,
+		cluster:   o.Cluster,
+		explain:   o.Explain,
+		topKeys:   o.TopKeys,
+		compare:   o.CompareConfig,
+		outline:   new(atomic.Pointer[encodedOutline]),
+	}
 	a.shared = &shared{
 		client:    o.Client,
 		jwt:       newTokenSource(o.JWT),
@@ -189,7 +173,7 @@ func New(o Options) *API {
 	if err != nil {
 		a.log.Error("ignoring invalid CORS origins", "error", err)
 	}
-	a.refusals = &response.RefusalWriter{Headers: a.headers, CORS: a.cors, Policies: o.Node.Policies, Log: a.log}
+	a.responder = &response.Responder{Headers: a.headers, CORS: a.cors, Policies: o.Node.Policies, Log: a.log}
 	a.rejections.Interval = warningInterval
 	a.ignoredAddresses.Interval = warningInterval
 	a.SetTokens(access.ShortForms(o.Tokens, o.CheckTokens))

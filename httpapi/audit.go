@@ -47,12 +47,6 @@ func (a *API) FlushAuditLog() { a.routine.Flush() }
 // header:x-api-key=KEY.
 func (a *API) targetLogAttrs(t *policy.Target) []any {
 	attrs := []any{"policy", t.Policy}
-	node, ok := a.node.(interface {
-		Fingerprint(policyName, key string) (string, error)
-	})
-	if !ok {
-		return attrs
-	}
 	set, err := a.setWith(t.Policy)
 	if err != nil {
 		return attrs
@@ -60,7 +54,7 @@ func (a *API) targetLogAttrs(t *policy.Target) []any {
 	keys, _ := set.TargetKeys(t) // none if a reload has just removed the policy
 	var prints []string
 	for _, key := range keys {
-		if fp, err := node.Fingerprint(t.Policy, key); err == nil && !slices.Contains(prints, fp) {
+		if fp, err := a.node.Fingerprint(t.Policy, key); err == nil && !slices.Contains(prints, fp) {
 			prints = append(prints, fp)
 		}
 	}

@@ -113,8 +113,7 @@ const peekBeforeReset = time.Second
 
 // usageBeforeReset describes the counters that a reset of t is about to clear, or returns "".
 func (a *API) usageBeforeReset(r *http.Request, t *policy.Target) string {
-	node, ok := a.node.(CounterAdmin)
-	if !ok || fromGoClient(r) { // a limiter's reset must cost no more than its checks
+	if fromGoClient(r) { // a limiter's reset must cost no more than its checks
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), peekBeforeReset)
@@ -122,7 +121,7 @@ func (a *API) usageBeforeReset(r *http.Request, t *policy.Target) string {
 	peeked := *t
 	peeked.Limit = ""
 	peeked.KeepUsage = false
-	c, err := node.PeekTarget(ctx, peeked)
+	c, err := a.node.PeekTarget(ctx, peeked)
 	if err != nil || !c.Decision.Source.Whole() {
 		return ""
 	}

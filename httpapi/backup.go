@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -13,12 +11,6 @@ import (
 	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/store/backupfile"
 )
-
-// backupNode is a Node that serves GET /v1/backup and POST /v1/restore, as murmurate.Node does.
-type backupNode interface {
-	Backup(ctx context.Context, w io.Writer) (backupfile.Summary, error)
-	Restore(ctx context.Context, r io.Reader, o backupfile.RestoreOptions) (backupfile.RestoreReport, error)
-}
 
 const (
 	// progressInterval is the least time between two progress lines of a restore.
@@ -40,7 +32,7 @@ func (a *API) backup(w http.ResponseWriter, r *http.Request) {
 	var s backupfile.Summary
 	err := download.Reserve()
 	if err == nil {
-		s, err = a.node.(backupNode).Backup(r.Context(), out)
+		s, err = a.node.Backup(r.Context(), out)
 	}
 	if err == nil {
 		a.audit(r, slog.LevelInfo, "backup made", "quotas", s.Quotas, "overrides", s.Overrides, "policy_resets", s.PolicyResets,
@@ -86,7 +78,7 @@ func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	report, err := a.node.(backupNode).Restore(r.Context(), stream, options)
+	report, err := a.node.Restore(r.Context(), stream, options)
 	restored := []any{
 		"quotas", report.Quotas.Restored, "overrides", report.Overrides.Restored,
 		"policy_resets", report.PolicyResets.Restored, "receipts", report.Receipts.Restored,

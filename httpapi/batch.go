@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
 	"net/http"
 
@@ -47,7 +46,7 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if len(buf.checks) > 0 {
-		buf.outcomes = a.checkAll(budget.CallerContext(r), buf.outcomes, buf.checks)
+		buf.outcomes = a.node.CheckAllInto(budget.CallerContext(r), buf.outcomes, buf.checks)
 	}
 	writeDecisions(w, items, buf.outcomes, a.strictnessField(r))
 }
@@ -68,14 +67,4 @@ func writeDecisions(w http.ResponseWriter, items []batchItem, outcomes []policy.
 		b = appendDecision(b, &outcome.Decision)
 		return addFields(b, failureField(&outcome.Decision, outcome.Err))
 	})
-}
-
-// checkAll decides rs. It reuses the memory of old if the node supports that.
-func (a *API) checkAll(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
-	if n, ok := a.node.(interface {
-		CheckAllInto(context.Context, []policy.Outcome, []policy.Request) []policy.Outcome
-	}); ok {
-		return n.CheckAllInto(ctx, old, rs)
-	}
-	return a.node.CheckAll(ctx, rs)
 }

@@ -81,7 +81,7 @@ func (a *API) execute(ctx context.Context, r *http.Request, buf *buffers, calls 
 		}
 	}
 	if len(checks) > 0 {
-		buf.outcomes = a.checkAll(ctx, buf.outcomes, buf.checks)
+		buf.outcomes = a.node.CheckAllInto(ctx, buf.outcomes, buf.checks)
 	}
 	for k, i := range checks {
 		replies[i].Decision = buf.outcomes[k].Decision
@@ -152,10 +152,8 @@ func (a *API) executeOther(ctx context.Context, r *http.Request, call *wire.Call
 
 // checkAlone decides a check that is not decided with the others of its batch.
 func (a *API) checkAlone(ctx context.Context, call *wire.Call) (policy.Decision, error) {
-	if n, ok := a.node.(interface {
-		WaitCheck(context.Context, policy.Request) (policy.Decision, error)
-	}); ok && call.Reserve {
-		return n.WaitCheck(waiter.WithOneAttempt(ctx), call.Request)
+	if call.Reserve {
+		return a.node.WaitCheck(waiter.WithOneAttempt(ctx), call.Request)
 	}
 	return a.node.Check(ctx, call.Request)
 }

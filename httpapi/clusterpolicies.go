@@ -7,11 +7,6 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// clusterPoliciesNode is a Node that reads the policies of other members, such as a *murmurate.Node.
-type clusterPoliciesNode interface {
-	ClusterPolicies(ctx context.Context) (*policy.Set, []policy.MissingMember)
-}
-
 // knownPolicies are the policies that an operator can name at this node.
 type knownPolicies struct {
 	*policy.Set
@@ -21,11 +16,7 @@ type knownPolicies struct {
 
 // clusterPolicies returns the policies of all members.
 func (a *API) clusterPolicies() knownPolicies {
-	node, ok := a.node.(clusterPoliciesNode)
-	if !ok {
-		return knownPolicies{Set: a.node.Policies()}
-	}
-	set, unread := node.ClusterPolicies(context.Background())
+	set, unread := a.node.ClusterPolicies(context.Background())
 	return knownPolicies{set, unread}
 }
 

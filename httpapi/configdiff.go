@@ -8,11 +8,6 @@ import (
 	"github.com/murmurate/murmurate/httpapi/response"
 )
 
-// comparingNode is a [Node] that was started from a configuration, as that of package server is.
-type comparingNode interface {
-	CompareConfig(next diff.Outline) (diff.Diff, error)
-}
-
 // configDiff serves POST /v1/config/diff.
 func (a *API) configDiff(w http.ResponseWriter, r *http.Request) {
 	buf := getBuffers()
@@ -21,7 +16,7 @@ func (a *API) configDiff(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	diff, err := a.node.(comparingNode).CompareConfig(next)
+	diff, err := a.compare(next)
 	if err != nil {
 		response.WriteProblem(w, response.ProblemOf(err))
 		return

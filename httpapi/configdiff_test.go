@@ -29,7 +29,7 @@ func planOutline(name string, count int64) diff.Outline {
 	return diff.NewOutline([]diff.Setting{secret}, testkit.Value(policy.NewSet(plan, renamed)))
 }
 
-func (adminFake) CompareConfig(next diff.Outline) (diff.Diff, error) {
+func fakeCompareConfig(next diff.Outline) (diff.Diff, error) {
 	return diff.Compare(planOutline("old", 1000), next), nil
 }
 
@@ -45,7 +45,7 @@ func changeCalls(t *testing.T) []apiCall {
 
 	node := newFake(t, api())
 	node.err = policy.ErrProtected
-	protected := New(Options{Node: adminFake{node}, OpenAdmin: true}).Handler()
+	protected := New(Options{Node: node, OpenAdmin: true}).Handler()
 	return []apiCall{
 		diff(same, http.StatusOK),
 		diff(other, http.StatusOK),

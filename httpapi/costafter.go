@@ -9,10 +9,3 @@ import (
 // status and header are the response's, bytes is the length of the body that the handler
 // wrote, and elapsed is how long the handler ran. It must not modify or retain header.
 type CostAfter func(status int, header http.Header, bytes int64, elapsed time.Duration) int64
-
-// Settler is the part of a node that a [Middleware] needs for [WithCostAfter].
-type Settler interface {
-	// SettleSoon replaces a receipt's estimated cost with the actual cost, once. It waits only
-	// briefly for other nodes, and reports its own errors, for example in its log.
-	SettleSoon(receipt string, actual int64)
-}

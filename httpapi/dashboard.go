@@ -26,7 +26,7 @@ func (a *API) dashboardRoutes() []Route {
 		return nil
 	}
 	serve := delegate(a.dashboard)
-	routes := []Route{
+	return []Route{
 		{http.MethodGet, strings.TrimSuffix(dashboardPath, "/"), "", access.Probe, plain(toDashboard)},
 		{http.MethodGet, dashboardPath + "{file...}", "the dashboard, for a browser", access.Probe, serve},
 		{http.MethodGet, dashboardDataPath + "{data...}", "", access.View, serve},
@@ -34,11 +34,8 @@ func (a *API) dashboardRoutes() []Route {
 		{http.MethodPost, dashboardDataPath + "activity", "", access.Read, serve},
 		{http.MethodPost, dashboardDataPath + "inline", "", access.Read, serve},
 		{http.MethodPost, dashboardDataPath + "{action...}", "", access.Operate, serve},
+		{http.MethodPost, dashboardDataPath + "usage", "", access.Read, (*API).dashboardUsage},
 	}
-	if _, ok := a.node.(usageNode); ok {
-		routes = append(routes, Route{http.MethodPost, dashboardDataPath + "usage", "", access.Read, (*API).dashboardUsage})
-	}
-	return routes
 }
 
 // describeCaller serves GET /ui/api/caller, from which the dashboard learns what to offer.

@@ -124,7 +124,7 @@ func TestDashboardUsage(t *testing.T) {
 	t.Parallel()
 	const path = "/ui/api/usage"
 	a := New(Options{
-		Node:        adminFake{newFake(t, api())},
+		Node:        newFake(t, api()),
 		Dashboard:   http.NotFoundHandler(),
 		Tokens:      []string{"admin"},
 		CheckTokens: []string{"check"},

@@ -23,7 +23,6 @@
 // A batch does the same for each item. /gateway serves reverse proxies: it reconstructs the
 // client's request from headers, and the status is the decision. /v1/acquire, /v1/renew and
 // /v1/release manage concurrency leases, and /v1/settle replaces an estimated cost.
-// /v1/usage, /v1/adjust, /v1/erase and /v1/why exist if the node has ListUsage, Adjust, Erase and Why.
 // /v1/admit does the work of a [Middleware] for programs in other languages. Other
 // routes read and reset counters, set [Overrides], and report policies, members, health and
 // metrics.

@@ -7,7 +7,7 @@ import (
 )
 
 // Doctor returns a report with every field.
-func (adminFake) Doctor(context.Context) doctor.Report {
+func (*fakeNode) Doctor(context.Context) doctor.Report {
 	return doctor.NewReport([]doctor.Member{
 		{Name: "n1", Owner: true, Examination: doctor.Examination{Findings: doctor.Memory{}.Findings()}},
 		{Name: "n2", NotExamined: "it did not answer"},

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 
@@ -11,18 +10,13 @@ import (
 
 var eraseNames = []string{"policy", "key", "attributes"}
 
-// eraseNode is a Node that serves POST /v1/erase, as murmurate.Node does.
-type eraseNode interface {
-	Erase(ctx context.Context, t policy.Target) (found bool, err error)
-}
-
 // erase serves POST /v1/erase.
 func (a *API) erase(w http.ResponseWriter, r *http.Request) {
 	t, ok := a.readErasure(w, r)
 	if !ok || a.refuseAbandoned(w, r) {
 		return
 	}
-	found, err := a.node.(eraseNode).Erase(r.Context(), t)
+	found, err := a.node.Erase(r.Context(), t)
 	if writeIfInputError(w, err) {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi/response"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -21,6 +22,9 @@ import (
 // fakeNode resolves requests as a node does and answers with results that a
 // test sets. It records what reached it.
 type fakeNode struct {
+	Node // nil: the tests of the other methods use a real node
+
+	scope   *routescope.Scope
 	set     *policy.Set
 	results []limiter.Result // one for each limit; empty: all admit
 	err     error            // returned beside the decision
@@ -38,7 +42,7 @@ func newFake(t testing.TB, policies ...policy.Policy) *fakeNode {
 	t.Helper()
 	set, err := policy.NewSet(policies...)
 	testkit.Must(t, err)
-	return &fakeNode{set: set}
+	return &fakeNode{set: set, scope: routescope.New()}
 }
 
 func (n *fakeNode) Check(_ context.Context, r policy.Request) (policy.Decision, error) {
@@ -78,7 +82,7 @@ func (n *fakeNode) decide(plan *policy.Plan, cost int64) policy.Decision {
 	return plan.Decide(cost, results)
 }
 
-func (n *fakeNode) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
+func (n *fakeNode) CheckAllInto(ctx context.Context, _ []policy.Outcome, rs []policy.Request) []policy.Outcome {
 	outcomes := make([]policy.Outcome, len(rs))
 	for i := range rs {
 		outcomes[i].Decision, outcomes[i].Err = n.Check(ctx, rs[i])
@@ -143,7 +147,21 @@ func (n *fakeNode) Pause(ctx context.Context, r policy.Request, _ time.Duration)
 	return n.Check(ctx, r)
 }
 
+func (n *fakeNode) LimitScope() *routescope.Scope { return n.scope }
+
 func (n *fakeNode) Policies() *policy.Set { return n.set }
+
+func (n *fakeNode) ClusterPolicies(context.Context) (*policy.Set, []policy.MissingMember) {
+	return n.set, nil
+}
+
+func (*fakeNode) OverrideSilences(context.Context) []policy.Silence { return nil }
+
+func (*fakeNode) Fingerprint(string, string) (string, error) { return "", errors.ErrUnsupported }
+
+func (n *fakeNode) WaitCheck(ctx context.Context, r policy.Request) (policy.Decision, error) {
+	return n.Check(ctx, r)
+}
 
 // api returns a policy with two limits.
 func api() policy.Policy {

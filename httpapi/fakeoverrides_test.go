@@ -66,12 +66,14 @@ func (f *fakeOverrides) RemoveOverride(policyName, key string) (bool, error) {
 	return ok, f.err
 }
 
-func (f *fakeOverrides) Overrides() []RuntimeOverride {
+func (f *fakeOverrides) ListOverrides(_ context.Context, wanted func(string) bool) []RuntimeOverride {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var all []RuntimeOverride
 	for _, o := range f.known {
-		all = append(all, o)
+		if wanted(o.Policy) {
+			all = append(all, o)
+		}
 	}
 	slices.SortFunc(all, func(a, b RuntimeOverride) int {
 		return cmp.Or(cmp.Compare(a.Policy, b.Policy), cmp.Compare(a.Subject.Lo, b.Subject.Lo))
@@ -102,23 +104,26 @@ func (f *fakeOverrides) TargetOverride(t policy.Target) (RuntimeOverride, bool, 
 	return f.Override(t.Policy, targetKey(&t))
 }
 
+func (*fakeOverrides) BaseOverride(policy.Target) (policy.Override, bool, error) {
+	return policy.Override{}, false, nil
+}
+
+func (*fakeOverrides) RemoveOverrideLayer(policy.Target) (bool, error) { return false, nil }
+
 func (f *fakeOverrides) RemoveTargetOverride(t policy.Target) (bool, error) {
 	return f.RemoveOverride(t.Policy, targetKey(&t))
 }
 
-// adminFake is a fakeNode that is a CounterAdmin.
-type adminFake struct{ *fakeNode }
-
-func (n adminFake) PeekTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
+func (n *fakeNode) PeekTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
 	d, err := n.Check(ctx, t.Request())
 	return policy.Counters{Decision: d}, err
 }
 
-func (n adminFake) ResetTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
+func (n *fakeNode) ResetTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
 	d, err := n.Reset(ctx, t.Policy, targetKey(&t))
 	return policy.Counters{Decision: d}, err
 }
 
-func (n adminFake) ResetPolicy(string) error { return n.err }
+func (n *fakeNode) ResetPolicy(string) error { return n.err }
 
-func (n adminFake) Purge(context.Context, limiter.Origin) (int, error) { return 0, n.err }
+func (n *fakeNode) Purge(context.Context, limiter.Origin) (int, error) { return 0, n.err }

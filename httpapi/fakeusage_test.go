@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-func (n adminFake) ListUsage(_ context.Context, q policy.UsageQuery) (policy.UsagePage, error) {
+func (n *fakeNode) ListUsage(_ context.Context, q policy.UsageQuery) (policy.UsagePage, error) {
 	if _, err := n.set.Policy(q.Policy); err != nil {
 		return policy.UsagePage{}, err
 	}
@@ -23,11 +23,11 @@ func (n adminFake) ListUsage(_ context.Context, q policy.UsageQuery) (policy.Usa
 	return policy.UsagePage{Rows: []policy.UsageRow{month}, NextCursor: "next", Progress: 0.5}, n.err
 }
 
-func (n adminFake) Adjust(ctx context.Context, a policy.Adjustment) (policy.Decision, error) {
+func (n *fakeNode) Adjust(ctx context.Context, a policy.Adjustment) (policy.Decision, error) {
 	return n.Reset(ctx, a.Target.Policy, targetKey(&a.Target))
 }
 
-func (n adminFake) Erase(ctx context.Context, t policy.Target) (bool, error) {
+func (n *fakeNode) Erase(ctx context.Context, t policy.Target) (bool, error) {
 	_, err := n.Reset(ctx, t.Policy, targetKey(&t))
 	return true, err
 }
@@ -38,7 +38,7 @@ func usageCalls(t *testing.T) []apiCall {
 	open := full(t).Handler()
 	broken := newFake(t, api())
 	broken.err = http.ErrServerClosed
-	failing := New(Options{Node: adminFake{broken}, OpenAdmin: true}).Handler()
+	failing := New(Options{Node: broken, OpenAdmin: true}).Handler()
 	post := func(api http.Handler, path, body string, status int) apiCall {
 		return apiCall{api: api, method: "POST", path: path, body: body, status: status}
 	}

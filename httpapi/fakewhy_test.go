@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-func (n adminFake) Why(ctx context.Context, t policy.Target) (policy.KeyReport, error) {
+func (n *fakeNode) Why(ctx context.Context, t policy.Target) (policy.KeyReport, error) {
 	t.Policy = cmp.Or(t.Policy, "api")
 	counters, err := n.PeekTarget(ctx, t)
 	now := time.Now()
@@ -44,6 +44,6 @@ func whyCalls(t *testing.T) []apiCall {
 		why(open, `{}`, 400).refuse(),
 		why(open, `{"policy":"none","key":"a"}`, 404),
 		why(open, `{"key":"a"}`+strings.Repeat(" ", maxBody), 413),
-		why(New(Options{Node: adminFake{closed}, OpenAdmin: true}).Handler(), `{"key":"a"}`, 503),
+		why(New(Options{Node: closed, OpenAdmin: true}).Handler(), `{"key":"a"}`, 503),
 	}
 }

@@ -81,13 +81,11 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		refuseInputForGateway(w, r, err, mapping)
 		return
 	}
-	var room [response.UsualLimits]response.Limit
-	limits := response.MergeLimits(room[:0], &d)
-	a.headers.WriteLimits(w.Header(), limits)
+	answer := a.responder.SetHeaders(w.Header(), r, response.Decided{Decision: &d, ViaGateway: original})
 	if d.Allowed {
-		a.admitForGateway(w, r, &d, limits)
+		admitForGateway(w, &d)
 	} else {
-		a.denyForGateway(w, original, &d, limits, mapping)
+		denyForGateway(w, r, &d, &answer.Refusal, mapping)
 	}
 }
 
@@ -106,13 +104,10 @@ func refuseInputForGateway(w http.ResponseWriter, r *http.Request, err error, ma
 }
 
 // admitForGateway responds to a gateway with 200 and no body.
-func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []response.Limit) {
+func admitForGateway(w http.ResponseWriter, d *policy.Decision) {
 	h := w.Header()
 	if isDegraded(d) {
 		httpsyntax.SetHeader(h, gatewayStatus, degraded)
-	}
-	if len(limits) > 0 {
-		a.cors.Admit(h, r.Header)
 	}
 	h["Cache-Control"] = httpsyntax.NoStore
 	h["Content-Length"] = httpsyntax.NoBytes
@@ -122,17 +117,14 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 // denyForGateway responds to a gateway with a denial. It never sends a 2xx status, which would
 // admit the request. For approved preflights and gRPC calls, the gateway has to change the
 // status.
-func (a *API) denyForGateway(w http.ResponseWriter, original *request.Original, d *policy.Decision, limits []response.Limit, mapping statusMapping) {
+func denyForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, refusal *response.Refusal, mapping statusMapping) {
 	h := w.Header()
-	r := original.Gateway
-	a.cors.Refuse(h, original.Method(), r.Header)
-	refusal := a.refusals.Prepare(h, r, response.RequestLine{Method: original.Method(), Path: original.Path()}, d, limits)
 	if status, ok := mapping.replacement(refusal.Problem.Status, response.Undecided(d)); ok {
 		httpsyntax.SetHeader(h, gatewayStatus, strconv.Itoa(refusal.Problem.Status))
 		refusal.Problem.Status = status
 	}
 	if mapping.forbidden && response.GRPCTypeOf(r) == "" {
-		repeatBody(h, &refusal)
+		repeatBody(h, refusal)
 	}
 	fitGatewayHeaders(h)
 	refusal.Write(w, r)

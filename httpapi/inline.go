@@ -10,17 +10,12 @@ import (
 
 const inlinePoliciesPath = policiesPath + "/inline"
 
-// inlineNode is a Node that lists inline policies, such as a *murmurate.Node.
-type inlineNode interface {
-	InlinePolicies(ctx context.Context) []policy.Inline
-}
-
-// inlinePolicies serves GET /v1/policies/inline. The node is an inlineNode.
+// inlinePolicies serves GET /v1/policies/inline.
 func (a *API) inlinePolicies(w http.ResponseWriter, r *http.Request) {
 	response := struct {
 		Policies []policyJSON `json:"policies"`
 	}{[]policyJSON{}}
-	for _, p := range a.node.(inlineNode).InlinePolicies(r.Context()) {
+	for _, p := range a.node.InlinePolicies(r.Context()) {
 		p.Occasional = nil // they would be described as a tier
 		if set, err := p.Set(); err == nil {
 			described := newPolicyJSON(&set.Policies()[0], set.LimitSummary(p.Name).Forms)
@@ -31,20 +26,14 @@ func (a *API) inlinePolicies(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, response)
 }
 
-// silenceNode is a Node that knows which one-line limits get no checks, such as a *murmurate.Node.
-type silenceNode interface {
-	OverrideSilences(ctx context.Context) []policy.Silence
-}
-
 // silencesOf returns, by policy, for how long the one-line limits have had no check. It asks only if one of overrides needs that.
 func (a *API) silencesOf(ctx context.Context, overrides []policy.RuntimeOverride) map[string]policy.Silence {
-	node, ok := a.node.(silenceNode)
 	hasInline := slices.ContainsFunc(overrides, func(o policy.RuntimeOverride) bool { return policy.IsInline(o.Policy) })
-	if !ok || !hasInline {
+	if !hasInline {
 		return nil
 	}
 	silences := make(map[string]policy.Silence)
-	for _, s := range node.OverrideSilences(ctx) {
+	for _, s := range a.node.OverrideSilences(ctx) {
 		silences[s.Policy] = s
 	}
 	return silences
@@ -60,11 +49,10 @@ func (o *overrideJSON) addSilence(s policy.Silence) {
 
 // setWith returns the set that has the named policy, if any has. An inline policy need not be listed.
 func (a *API) setWith(name string) (*policy.Set, error) {
-	node, listsInline := a.node.(inlineNode)
-	if !listsInline || !policy.IsInline(name) {
+	if !policy.IsInline(name) {
 		return a.policiesFor(name).Set, nil
 	}
-	listed := node.InlinePolicies(context.Background())
+	listed := a.node.InlinePolicies(context.Background())
 	if i := slices.IndexFunc(listed, func(p policy.Inline) bool { return p.Name == name }); i >= 0 {
 		listed[i].Occasional = nil // an override is described by the latest limits
 		return listed[i].Set()

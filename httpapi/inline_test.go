@@ -8,7 +8,7 @@ import (
 )
 
 // InlinePolicies returns a policy with every field.
-func (adminFake) InlinePolicies(context.Context) []policy.Inline {
+func (*fakeNode) InlinePolicies(context.Context) []policy.Inline {
 	limits := []limiter.Limit{limiter.PerMinute(10), limiter.PerHour(100)}
 	return []policy.Inline{{Name: "inline:login", Limits: limits, KeySource: "header:x-user"}}
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -25,18 +24,6 @@ const keyPath = "/v1/keys/{policy}/{key...}"
 
 // tierQuery is the parameter that selects a tier of the policy.
 const tierQuery = "tier"
-
-// CounterAdmin is an optional interface of a [Node], and murmurate.Node implements it.
-// With it the API serves POST /v1/peek and /v1/reset, and /v1/keys uses it in place of
-// CheckAll and Reset. An error that is policy.ErrInput means that nothing was done.
-type CounterAdmin interface {
-	// PeekTarget reads the counters of t. Other errors are as for Node.Check.
-	PeekTarget(ctx context.Context, t policy.Target) (policy.Counters, error)
-	// ResetTarget clears the counters of t. Other errors are as for Node.Reset.
-	ResetTarget(ctx context.Context, t policy.Target) (policy.Counters, error)
-	// ResetPolicy clears all counters of a policy.
-	ResetPolicy(policyName string) error
-}
 
 // pathPolicyAndKey returns the policy and key in the path of r, as decodeTarget would read them.
 func pathPolicyAndKey(r *http.Request) (policyName, key string, err error) {
@@ -72,15 +59,7 @@ func (a *API) peekTarget(w http.ResponseWriter, r *http.Request) {
 
 // peek answers with the counters of t. The decision's source shows if their owner failed.
 func (a *API) peek(w http.ResponseWriter, r *http.Request, t *policy.Target) {
-	var c policy.Counters
-	var err error
-	node, isAdmin := a.node.(CounterAdmin)
-	if isAdmin {
-		c, err = node.PeekTarget(r.Context(), *t)
-	} else {
-		c.Tier = t.Tier
-		c.Decision, err = a.peekByCheck(r.Context(), t.Policy, t.Key, t.Request().Tier)
-	}
+	c, err := a.node.PeekTarget(r.Context(), *t)
 	if writeIfInputError(w, err) {
 		return
 	}
@@ -90,10 +69,7 @@ func (a *API) peek(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 // peekFields returns the JSON fields that a peek has besides its decision.
 func (a *API) peekFields(policyName string, c *policy.Counters) []byte {
 	fields := append(a.foundFields(c), a.tierFields(policyName, c.Tier)...)
-	if _, isAdmin := a.node.(CounterAdmin); isAdmin {
-		fields = a.appendDependencies(fields, policyName, c)
-	}
-	return fields
+	return a.appendDependencies(fields, policyName, c)
 }
 
 // appendDependencies appends the "depends_on" and "in_use" fields. For a policy with tiers it
@@ -138,8 +114,7 @@ func appendList[T string | int | policy.ClearedUsage](b []byte, label string, li
 // foundFields returns the JSON fields that report whether counters exist, if that is known,
 // and why there may be none.
 func (a *API) foundFields(c *policy.Counters) (b []byte) {
-	_, isAdmin := a.node.(CounterAdmin)
-	if source := c.Decision.Source; isAdmin && (source.Whole() || source == limiter.SourceNone) {
+	if source := c.Decision.Source; source.Whole() || source == limiter.SourceNone {
 		b = strconv.AppendBool(append(b, `,"found":`...), !c.NotFound)
 	}
 	if c.Hint != "" {
@@ -170,27 +145,6 @@ func (a *API) tierFields(policyName, tier string) []byte {
 		return nil
 	}
 	return appendList(nil, `,"tiers":`, p.TierNames())
-}
-
-// peekByCheck peeks through a Node that is not a CounterAdmin. For each limit it returns the
-// most used of the counters that key may refer to. The error is a policy.ErrInput.
-func (a *API) peekByCheck(ctx context.Context, policyName, key, tier string) (policy.Decision, error) {
-	keys, err := a.node.Policies().LookupKeys(policyName, key)
-	if err != nil {
-		return policy.Decision{}, err
-	}
-	peeks := make([]policy.Request, len(keys))
-	for i, key := range keys {
-		peeks[i] = policy.Request{Policy: policyName, Key: key, Tier: tier, Peek: true}
-	}
-	seen := make([]policy.Decision, len(keys))
-	for i, outcome := range a.node.CheckAll(ctx, peeks) {
-		if errors.Is(outcome.Err, policy.ErrInput) {
-			return policy.Decision{}, outcome.Err
-		}
-		seen[i] = outcome.Decision
-	}
-	return policy.MostUsed(seen[0], seen[1:]...), nil
 }
 
 // resetKey serves DELETE /v1/keys/{policy}/{key}.
@@ -224,15 +178,9 @@ func (a *API) resetTarget(w http.ResponseWriter, r *http.Request) {
 
 // reset clears the counters of t, and answers with them.
 func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
-	var c policy.Counters
-	var err error
 	old := a.usageBeforeReset(r, t)
 	t.KeepUsage = a.refusal(r, access.Manage) != nil
-	if node, ok := a.node.(CounterAdmin); ok {
-		c, err = node.ResetTarget(r.Context(), *t)
-	} else {
-		c.Decision, err = a.node.Reset(r.Context(), t.Policy, t.Key)
-	}
+	c, err := a.node.ResetTarget(r.Context(), *t)
 	if writeIfInputError(w, err) {
 		return
 	}
@@ -254,7 +202,7 @@ func (a *API) resetPolicy(w http.ResponseWriter, r *http.Request, name string) {
 	if !a.permit(w, r, access.Manage) || a.refuseAbandoned(w, r) {
 		return
 	}
-	switch err := a.node.(CounterAdmin).ResetPolicy(name); {
+	switch err := a.node.ResetPolicy(name); {
 	case writeIfInputError(w, err):
 	case err != nil:
 		a.audit(r, slog.LevelWarn, "policy not reset", "policy", name, "error", err)

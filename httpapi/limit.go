@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -86,13 +84,11 @@ func (l *rateLimit) identity(application string) routelimit.Identity {
 // rateLimit is the state that the handlers of one Limit share.
 type rateLimit struct {
 	*middleware.Limiter
+	inlineLimit // without WithName, each route has a copy of its limit with its own name
 	limit       limitSettings
-	scope       *routescope.Scope
 	routerParts []request.RouterPart
-	inline      routelimit.Limit // without WithName, each route has a copy with its own name
 
 	// These fields are unused with WithName.
-	rate     routelimit.Rate
 	rateText string
 	mounts   *routescope.Limit
 	routes   sync.Map // from a mountedRoute to its *routeLimit
@@ -103,22 +99,11 @@ type rateLimit struct {
 
 // newRateLimit returns the limit, or describes the first invalid argument.
 func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misuse string) {
-	if isNil(node) {
-		return nil, nilNodeMessage
-	}
-	l = &rateLimit{scope: routescope.Of(node)}
-	s := newLimitSettings(l.scope, opts)
-	misuse = s.misuse()
+	inline, s, misuse := newInlineLimit(node, rate, opts)
 	if misuse != "" {
 		return nil, misuse
 	}
-
-	var err error
-	l.rate, err = s.limit.parseRate(rate)
-	if err != nil {
-		return nil, err.Error()
-	}
-	l.inline = l.rate.Limit(cmp.Or(s.limit.name, "limit"))
+	l = &rateLimit{inlineLimit: inline}
 
 	key := ByClientAddress(s.address)
 	if s.limit.key != nil {
@@ -129,14 +114,6 @@ func newRateLimit(node Checker, rate string, opts []Option) (l *rateLimit, misus
 	l.limit = s.limit
 	l.Limiter = newMiddleware(node, key, &s)
 	return l, l.Misuse
-}
-
-// newLimitSettings applies opts to the defaults of a limit.
-func newLimitSettings(scope *routescope.Scope, opts []Option) settings {
-	defaults := []Option{WithLogger(defaultLogger(scope))}
-	s := newSettings(slices.Concat(defaults, opts))
-	s.limit.accepted = true
-	return s
 }
 
 // wrapNamed limits next with the counters that WithName has chosen.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/murmurate/murmurate/httpapi/internal/middleware"
+	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/policy/routelimit"
@@ -24,8 +26,10 @@ type LimiterNode interface {
 //
 // Any text is a key. For a limit with only one counter, use a constant such as "all".
 type Limiter struct {
-	node  LimiterNode
-	limit *rateLimit
+	node        LimiterNode
+	limit       inlineLimit
+	failureMode *policy.Unreachable
+	responder   *response.Responder
 }
 
 // NewLimiter returns a limiter that admits each key at a rate, which is written as for [Limit].
@@ -53,12 +57,12 @@ func NewLimiter(node LimiterNode, name, rate string, opts ...Option) *Limiter {
 	if isRate(name) && !isRate(rate) {
 		fail("the name comes before the rate")
 	}
-	l, misuse := newRateLimit(node, rate, append([]Option{WithName(name)}, opts...))
+	l, s, misuse := newInlineLimit(node, rate, append([]Option{WithName(name)}, opts...))
 	if misuse != "" {
 		fail(misuse)
 	}
 	l.warnIfAlone()
-	return &Limiter{node: node, limit: l}
+	return &Limiter{node: node, limit: l, failureMode: s.mode, responder: s.newResponder(node)}
 }
 
 func isRate(text string) bool {
@@ -125,16 +129,16 @@ func (l *Limiter) Reset(ctx context.Context, key string) error {
 // limit headers, or with 503 if the limiter could not decide. d must be a denial from this limiter.
 func (l *Limiter) Deny(w http.ResponseWriter, r *http.Request, d policy.Decision) {
 	if d.Allowed || d.Policy == "" {
-		l.limit.ReportMisuse(w, r, "Limiter.Deny needs a denial, but the call was admitted or invalid: look at its decision and its error")
+		l.responder.ReportMisuse(w, r, "Limiter.Deny needs a denial, but the call was admitted or invalid: look at its decision and its error")
 		return
 	}
-	l.limit.Deny(w, r, &d)
+	middleware.Deny(l.responder, w, r, &d)
 }
 
 // request returns the check of a call.
 func (l *Limiter) request(key string) policy.Request {
 	l.limit.watchCluster()
-	r := policy.Request{Key: counterKey(key), OnUnreachable: l.limit.FailureMode}
+	r := policy.Request{Key: counterKey(key), OnUnreachable: l.failureMode}
 	l.limit.inline.ApplyTo(&r)
 	return r
 }

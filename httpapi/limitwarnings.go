@@ -27,22 +27,22 @@ func warnerOf(node Checker, s *settings) func(message string, attrs ...any) {
 
 // defaultLogger returns the node's logger if it has one.
 func defaultLogger(scope *routescope.Scope) *slog.Logger {
-	return cmp.Or(scope.Logger.Value(), slog.Default())
+	return cmp.Or(scope.Logger, slog.Default())
 }
 
 // warnIfAlone warns if the node counts alone although the user may expect a cluster.
-func (l *rateLimit) warnIfAlone() {
+func (l *inlineLimit) warnIfAlone() {
 	if l.scope.WhyAlone == nil {
 		return
 	}
-	reason := l.scope.WhyAlone(l.Node)
+	reason := l.scope.WhyAlone()
 	if reason != "" {
-		l.Warn(reason)
+		l.warn(reason)
 	}
 }
 
 // watchCluster is warnIfAlone for use with every request.
-func (l *rateLimit) watchCluster() {
+func (l *inlineLimit) watchCluster() {
 	if l.scope.Warnings.LookDue() {
 		l.warnIfAlone()
 	}

@@ -7,7 +7,6 @@ import (
 	"reflect"
 
 	"github.com/murmurate/murmurate/httpapi/internal/middleware"
-	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -20,24 +19,6 @@ type Checker interface {
 	// Policies returns the policies in force.
 	Policies() *policy.Set
 }
-
-// Acquirer is what a [Checker] must also implement for policies with concurrency limits.
-// *murmurate.Node implements it.
-type Acquirer interface {
-	// Acquire decides one request and, if it is admitted, returns a lease on its slots. It
-	// renews the lease until it is released. The errors are those of Check.
-	Acquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error)
-	// WaitAcquire is like Acquire, but waits until the request is admitted, ctx ends, or
-	// waiting cannot help. The lease is nil if and only if there is an error.
-	WaitAcquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error)
-}
-
-// The middleware finds these by type assertion, so it must not ask for more methods.
-var (
-	_ middleware.Acquirer     = Acquirer(nil)
-	_ middleware.Settler      = Settler(nil)
-	_ middleware.CostsSettler = CostsSettler(nil)
-)
 
 // Middleware returns middleware that rate-limits requests. It can wrap any [http.Handler],
 // such as a whole router or one of its routes.
@@ -66,7 +47,7 @@ var (
 // longest wait supplies the denial.
 //
 // If a concurrency limit applies, the request holds a slot until its handler returns or
-// panics; see [WithConcurrency]. node must then be an [Acquirer].
+// panics; see [WithConcurrency]. node must then have Acquire and WaitAcquire.
 //
 // If middlewares are nested, the headers report each of their limits once. Those with the same
 // node also charge each policy and key once, at the highest of their costs.
@@ -87,7 +68,7 @@ func Middleware(node Checker, key Key, opts ...Option) func(http.Handler) http.H
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if next == nil {
-				m.ReportMisuse(w, r, "the middleware goes around a handler, and this one is nil")
+				m.Responder.ReportMisuse(w, r, "the middleware goes around a handler, and this one is nil")
 				return
 			}
 			m.Serve(w, r, next, middleware.Inline{})
@@ -122,9 +103,7 @@ func newMiddleware(node Checker, key Key, s *settings) *middleware.Limiter {
 		CostsAfter:    s.costs.after,
 		ReportedCosts: s.costs.reported,
 		NoEstimate:    s.noEstimate,
-		Headers:       response.NewHeaderWriter(s.fields),
-		CORS:          s.cors,
-		Denied:        s.denied,
+		Responder:     s.newResponder(node),
 	})
 }
 
@@ -136,7 +115,7 @@ func middlewareMisuse(node Checker, key Key, s *settings) string {
 	if misuse := cmp.Or(key.Validate(), s.misuse(), s.costs.misuse(s, node)); misuse != "" {
 		return misuse
 	}
-	if _, settles := node.(Settler); s.after != nil && !settles {
+	if _, settles := node.(middleware.Settler); s.after != nil && !settles {
 		return "WithCostAfter needs a node with SettleSoon, such as a *murmurate.Node"
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi/response"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -50,8 +51,8 @@ func TestMisuse(t *testing.T) {
 		{"a negative cost", node, []Option{WithCost(func(*http.Request) int64 { return -1 })}, app, "negative cost"},
 		{"no estimate and no cost", node, []Option{WithoutEstimate()}, app, "goes with WithCostAfter"},
 		{"a node that settles nothing", node, []Option{WithCostAfter(func(int, http.Header, int64, time.Duration) int64 { return 1 })}, app, "needs a node with SettleSoon"},
-		{"no policies", &fakeNode{set: new(policy.Set)}, nil, app, "nothing would be limited"},
-		{"a set of no policies", &fakeNode{}, nil, app, "nothing would be limited"},
+		{"no policies", &fakeNode{set: new(policy.Set), scope: routescope.New()}, nil, app, "nothing would be limited"},
+		{"a set of no policies", &fakeNode{scope: routescope.New()}, nil, app, "nothing would be limited"},
 		{"a node that refuses", refusing{node}, nil, app, "refuses"},
 	}
 	for _, tt := range tests {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi/internal/middleware"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -11,14 +12,6 @@ import (
 // are those of [CostAfter]. header includes headers that the handler set after it began the
 // response, which are not sent. A handler that knows its costs can call [ReportCosts] instead.
 type CostsAfter func(r *http.Request, status int, header http.Header, bytes int64, elapsed time.Duration) policy.Costs
-
-// CostsSettler is a [Settler] for [WithCostsAfter]. *murmurate.Node implements it.
-type CostsSettler interface {
-	Settler
-	// SettleCostsSoon is SettleSoon with named costs. A limit whose cost is not
-	// given keeps its estimate.
-	SettleCostsSoon(receipt string, actual policy.Costs)
-}
 
 // WithCosts charges each request the named costs that costs returns, such as
 // policy.Costs{"input_tokens": 700}. A limit whose cost is not given is charged
@@ -36,7 +29,7 @@ func WithCosts(costs func(*http.Request) policy.Costs) Option {
 //
 // If a cost is negative, the node logs that and keeps all estimates. A cost that is
 // unknown or has no price is logged, and the others are settled.
-// The node must be a [CostsSettler]. costs must be safe for concurrent
+// The node must have SettleSoon and SettleCostsSoon. costs must be safe for concurrent
 // use. Nil: costs are known before.
 func WithCostsAfter(costs CostsAfter) Option {
 	return func(s *settings) { s.costs.after = costs }
@@ -51,7 +44,7 @@ type namedCosts struct {
 
 // misuse describes a conflict with the other settings or the node, or returns "".
 func (c *namedCosts) misuse(s *settings, node Checker) string {
-	_, settles := node.(CostsSettler)
+	_, settles := node.(middleware.CostsSettler)
 	switch {
 	case c.before != nil && s.cost != nil:
 		return "use either WithCost or WithCosts, not both"

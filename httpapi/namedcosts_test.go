@@ -104,18 +104,6 @@ func TestInvalidNamedCostsOverHTTP(t *testing.T) {
 	}
 }
 
-// withoutNamedCosts is a node as programs could write it before there were named costs.
-type withoutNamedCosts struct{ httpapi.Node }
-
-func TestSettlingNamedCostsNeedsTheMethod(t *testing.T) {
-	t.Parallel()
-	h := httpapi.New(httpapi.Options{Node: withoutNamedCosts{alone(t, requestsAndTokens())}}).Handler()
-	status, _, problem := post(t, h, "/v1/settle", `{"receipt":"r","costs":{"tokens":1}}`)
-	if status != http.StatusBadRequest || !strings.Contains(fmt.Sprint(problem), "cannot settle named costs") {
-		t.Errorf("%d %v", status, problem)
-	}
-}
-
 // A handler that streams reports its usage in a header that is never sent.
 func TestMiddlewareSettlesNamedCosts(t *testing.T) {
 	t.Parallel()
@@ -167,7 +155,7 @@ func TestMiddlewareMisusesNamedCosts(t *testing.T) {
 		{node, []httpapi.Option{before(nil), httpapi.WithCost(func(*http.Request) int64 { return 1 })}, "either WithCost or WithCosts"},
 		{node, []httpapi.Option{after, httpapi.WithCostAfter(failures)}, "either WithCostAfter or WithCostsAfter"},
 		{node, []httpapi.Option{after, httpapi.WithoutEstimate()}, "WithoutEstimate goes with WithCostAfter"},
-		{withoutNamedCosts{node}, []httpapi.Option{after}, "needs a node with SettleSoon and SettleCostsSoon"},
+		{struct{ httpapi.Checker }{node}, []httpapi.Option{after}, "needs a node with SettleSoon and SettleCostsSoon"},
 	} {
 		w := send(httpapi.Middleware(row.node, byKey, row.options...)(ok), "X-Api-Key", "k")
 		if w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), row.want) {

@@ -11,11 +11,11 @@ import (
 	"github.com/murmurate/murmurate/internal/store/backupfile"
 )
 
-func (adminFake) Backup(context.Context, io.Writer) (backupfile.Summary, error) {
+func (*fakeNode) Backup(context.Context, io.Writer) (backupfile.Summary, error) {
 	return backupfile.Summary{}, nil
 }
 
-func (adminFake) Restore(context.Context, io.Reader, backupfile.RestoreOptions) (backupfile.RestoreReport, error) {
+func (*fakeNode) Restore(context.Context, io.Reader, backupfile.RestoreOptions) (backupfile.RestoreReport, error) {
 	return backupfile.RestoreReport{}, nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -182,7 +183,7 @@ func apiCalls(t *testing.T) []apiCall {
 	shut := servedBy(t, false)
 	failing := undecidedAPI(t, limiter.SourceFailClosed)
 	degraded := undecidedAPI(t, limiter.SourceShare)
-	unpurged := New(Options{Node: adminFake{&fakeNode{err: http.ErrServerClosed}}, OpenAdmin: true}).Handler()
+	unpurged := New(Options{Node: &fakeNode{scope: routescope.New(), err: http.ErrServerClosed}, OpenAdmin: true}).Handler()
 	large := strings.Repeat(" ", maxBody)
 	const attributes = `{"attributes":{"ip":"203.0.113.9","method":"GET","host":"h","path":"/v1/x","query":{"a":"b"},` +
 		`"headers":{"X-Api-Key":"k","X-Plan":"pro"},"cookies":{"c":"d"},"plan":"pro"}}`

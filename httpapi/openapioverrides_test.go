@@ -66,7 +66,7 @@ func targetCalls(t *testing.T, open, failing http.Handler) (calls []apiCall) {
 	post := func(api http.Handler, path, body string, status int) apiCall {
 		return apiCall{api: api, method: "POST", path: path, body: body, status: status}
 	}
-	node := adminFake{newFake(t, api())}
+	node := newFake(t, api())
 	node.err = errors.New("out of reach")
 	node.results = slices.Repeat([]limiter.Result{{Source: limiter.SourceFailClosed}}, 2)
 	unreachable := New(Options{Node: node, OpenAdmin: true}).Handler()

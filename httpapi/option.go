@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -165,7 +166,7 @@ func WithCost(cost func(*http.Request) int64) Option {
 // nothing. If the handler panics before it has sent a status, the status is 500. A negative
 // cost is a programming error: it is logged, and the estimate stays charged.
 //
-// The node must be a [Settler]. The handler's ResponseWriter implements http.Flusher,
+// The node must have SettleSoon. The handler's ResponseWriter implements http.Flusher,
 // io.ReaderFrom, Unwrap for http.ResponseController, and http.Hijacker if the server's does.
 // Bytes sent over a hijacked connection are not counted. cost must be safe for concurrent use.
 // Nil: costs are known in advance.
@@ -262,3 +263,17 @@ func WithLogger(log *slog.Logger) Option {
 		}
 	}
 }
+
+// newResponder returns the responder of a middleware or a Limiter.
+func (s *settings) newResponder(node Checker) *response.Responder {
+	policies := func() *policy.Set {
+		// An inline limit must not get the denial of a policy with the same name.
+		if s.limit.accepted {
+			return noPolicies
+		}
+		return cmp.Or(node.Policies(), noPolicies)
+	}
+	return &response.Responder{Headers: response.NewHeaderWriter(s.fields), CORS: s.cors, Policies: policies, Denied: s.denied, Log: s.log}
+}
+
+var noPolicies = new(policy.Set)

@@ -25,75 +25,6 @@ const (
 	maxExpiry = limiter.MaxPeriod
 )
 
-// Overrides manages the overrides that are set at run time. A key may be given as its
-// fingerprint. If an error is policy.ErrInput or ErrOverridesFull, nothing was changed; after
-// any other error the result is unknown. It must be safe for concurrent use. *murmurate.Node
-// implements it.
-type Overrides interface {
-	// SetOverride replaces the key's override with o, which has no Key or KeyPrefix. It lasts
-	// for expiresIn or, if that is 0, until it is removed.
-	SetOverride(policyName, key string, o policy.Override, expiresIn time.Duration) (RuntimeOverride, error)
-	// Override returns the key's current override, and whether there is one.
-	Override(policyName, key string) (RuntimeOverride, bool, error)
-	// RemoveOverride removes the key's override, and reports whether there was one.
-	RemoveOverride(policyName, key string) (bool, error)
-	// Overrides returns all stored overrides, sorted by policy and fingerprint. It includes
-	// those of policies that do not exist.
-	Overrides() []RuntimeOverride
-}
-
-// TargetOverrides is an optional interface of [Overrides], for overrides that are selected
-// by the attributes of a request or by a network. With it the API serves POST
-// /v1/overrides/set, /get and /remove, and uses it for keys too. The methods and their
-// errors correspond to those of Overrides.
-type TargetOverrides interface {
-	SetTargetOverride(t policy.Target, o policy.Override, expiresIn time.Duration) (RuntimeOverride, error)
-	TargetOverride(t policy.Target) (RuntimeOverride, bool, error)
-	RemoveTargetOverride(t policy.Target) (bool, error)
-}
-
-// LayerOverrides is an optional interface of [TargetOverrides] that support
-// policy.Override.Layer and Changes. Without it the API refuses both. With it, an override
-// is a layer if policy.Override.IsLayer says so.
-type LayerOverrides interface {
-	// BaseOverride returns the override beneath a layer for t, if there is one. It has a Key,
-	// KeyPrefix or CIDR only if it is in the configuration.
-	BaseOverride(t policy.Target) (policy.Override, bool, error)
-	// RemoveOverrideLayer removes only the newest layer of t, and reports whether there was one.
-	RemoveOverrideLayer(t policy.Target) (bool, error)
-}
-
-// OverrideLister is an optional interface of [Overrides]. With it, a list of overrides shows
-// the keys of policies with StoreKeys, and a list of one policy does not copy those of the others.
-type OverrideLister interface {
-	// ListOverrides returns the overrides of the wanted policies in the order of Overrides, with
-	// the Key of those whose key it can find.
-	ListOverrides(ctx context.Context, wanted func(policyName string) bool) []RuntimeOverride
-}
-
-// keyOverrides adapts Overrides to targets that have a Key.
-type keyOverrides struct{ Overrides }
-
-func (k keyOverrides) SetTargetOverride(t policy.Target, o policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error) {
-	return k.SetOverride(t.Policy, t.Key, o, expiresIn)
-}
-
-func (k keyOverrides) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, error) {
-	return k.Override(t.Policy, t.Key)
-}
-
-func (k keyOverrides) RemoveTargetOverride(t policy.Target) (bool, error) {
-	return k.RemoveOverride(t.Policy, t.Key)
-}
-
-// targetOverrides returns the API's overrides as TargetOverrides, with an adapter if needed.
-func (a *API) targetOverrides() TargetOverrides {
-	if o, ok := a.overrides.(TargetOverrides); ok {
-		return o
-	}
-	return keyOverrides{a.overrides}
-}
-
 // overrideJSON is the JSON form of a policy.RuntimeOverride.
 type overrideJSON struct {
 	Policy      string            `json:"policy"`
@@ -210,11 +141,7 @@ func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 // overridesOfPolicy returns the overrides of the named policy, or of all policies if name is empty.
 func (a *API) overridesOfPolicy(ctx context.Context, name string) []policy.RuntimeOverride {
 	wanted := func(policyName string) bool { return name == "" || policyName == name }
-	if lister, ok := a.overrides.(OverrideLister); ok {
-		return lister.ListOverrides(ctx, wanted)
-	}
-	all := slices.Clone(a.overrides.Overrides())
-	return slices.DeleteFunc(all, func(o policy.RuntimeOverride) bool { return !wanted(o.Policy) })
+	return a.overrides.ListOverrides(ctx, wanted)
 }
 
 // overrideHandler serves a call about the override of one target.
@@ -284,11 +211,7 @@ func (a *API) postOverride(w http.ResponseWriter, r *http.Request) {
 // decodeOverride decodes an override for t, and looks up the one that it replaces or is
 // layered on.
 func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (overrideRequest, error) {
-	var base policy.Override
-	layers, supported := a.overrides.(LayerOverrides)
-	if supported {
-		base, _, _ = layers.BaseOverride(*t) // setting the override reports an invalid target
-	}
+	base, _, _ := a.overrides.BaseOverride(*t) // setting the override reports an invalid target
 	set, err := a.setWith(t.Policy)
 	if err != nil {
 		return overrideRequest{}, err
@@ -296,19 +219,7 @@ func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (ove
 	if err := a.policiesFor(t.Policy).mayLack(t.Policy); err != nil {
 		return overrideRequest{}, err
 	}
-	wanted, err := decodeOverride(body, names, set, t.Policy, &base)
-	switch {
-	case err != nil || supported:
-	case wanted.Layer:
-		err = errNoLayers()
-	case len(wanted.Changes) > 0:
-		err = response.Invalid("limits", "must each have a whole rate on this server")
-	}
-	return wanted, err
-}
-
-func errNoLayers() error {
-	return response.Invalid("layer", "is not supported by this server: leave it out")
+	return decodeOverride(body, names, set, t.Policy, &base)
 }
 
 // setOverride gives t an override, and answers with it.
@@ -316,7 +227,7 @@ func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Targ
 	if !a.permitBilling(w, r, t.Policy, &wanted) || a.refuseAbandoned(w, r) {
 		return
 	}
-	o, err := a.targetOverrides().SetTargetOverride(*t, wanted.Override, wanted.expiresIn)
+	o, err := a.overrides.SetTargetOverride(*t, wanted.Override, wanted.expiresIn)
 	if err != nil {
 		a.overrideFailed(w, r, t, "not set", err)
 		return
@@ -374,32 +285,29 @@ func (a *API) postRemoveOverride(w http.ResponseWriter, r *http.Request) {
 
 // removeOverride removes the override of t and its layers, and answers with them.
 func (a *API) removeOverride(w http.ResponseWriter, r *http.Request, t *policy.Target) {
-	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
+	switch o, found, err := a.overrides.TargetOverride(*t); {
 	case err != nil:
 		response.WriteProblem(w, response.ProblemOf(err))
 	case !found:
-		a.removeUnseen(w, r, t, a.targetOverrides().RemoveTargetOverride, a.noOverride(t))
+		a.removeUnseen(w, r, t, a.overrides.RemoveTargetOverride, a.noOverride(t))
 	default:
-		a.remove(w, r, t, &o, a.targetOverrides().RemoveTargetOverride)
+		a.remove(w, r, t, &o, a.overrides.RemoveTargetOverride)
 	}
 }
 
 // removeLayer removes only the newest layer of t, and answers with it.
 func (a *API) removeLayer(w http.ResponseWriter, r *http.Request, t *policy.Target) {
-	layers, supported := a.overrides.(LayerOverrides)
-	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
-	case !supported:
-		response.WriteProblem(w, response.ProblemOf(errNoLayers()))
+	switch o, found, err := a.overrides.TargetOverride(*t); {
 	case err != nil:
 		response.WriteProblem(w, response.ProblemOf(err))
 	case !found:
-		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, a.noOverride(t))
+		a.removeUnseen(w, r, t, a.overrides.RemoveOverrideLayer, a.noOverride(t))
 	case !o.Override.Layer:
 		noLayer := response.NewProblem(http.StatusNotFound, "no override is set as a layer there: it may have expired; the override beneath it is unchanged")
-		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, noLayer)
+		a.removeUnseen(w, r, t, a.overrides.RemoveOverrideLayer, noLayer)
 	default:
 		o.Beneath = nil
-		a.remove(w, r, t, &o, layers.RemoveOverrideLayer)
+		a.remove(w, r, t, &o, a.overrides.RemoveOverrideLayer)
 	}
 }
 
@@ -438,7 +346,7 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request, t *policy.Target, o
 
 // overrideOf returns the override of t. It is an error if there is none.
 func (a *API) overrideOf(t *policy.Target) (policy.RuntimeOverride, error) {
-	o, found, err := a.targetOverrides().TargetOverride(*t)
+	o, found, err := a.overrides.TargetOverride(*t)
 	if err == nil && !found {
 		err = a.noOverride(t)
 	}

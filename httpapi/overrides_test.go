@@ -127,7 +127,7 @@ func TestInvalidOverrides(t *testing.T) {
 			}
 		}
 	}
-	if all := f.Overrides(); len(all) > 0 {
+	if all := f.ListOverrides(t.Context(), func(string) bool { return true }); len(all) > 0 {
 		t.Errorf("set all the same: %+v", all)
 	}
 	for _, path := range []string{"api/fp:zz", "api/a/b", "apj/k", "api/"} {

@@ -3,18 +3,12 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/murmurate/murmurate/httpapi/internal/jsonreader"
 	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
-
-// pauser is an optional interface of a [Node]. *murmurate.Node implements it.
-type pauser interface {
-	Pause(ctx context.Context, r policy.Request, d time.Duration) (policy.Decision, error)
-}
 
 var pauseNames = []string{"policy", "key", "attributes", "for_ms"}
 
@@ -38,13 +32,9 @@ func (a *API) pause(w http.ResponseWriter, r *http.Request) {
 
 // pauseFor pauses the key of request for request.TTL, and logs that r has asked for it.
 func (a *API) pauseFor(ctx context.Context, r *http.Request, request policy.Request) (policy.Decision, error) {
-	node, ok := a.node.(pauser)
-	if !ok {
-		return policy.Decision{}, response.Invalid("policy", "cannot be paused, because this server's node has no Pause method")
-	}
 	selected := request
 	selected.TTL = 0
-	d, err := node.Pause(ctx, selected, request.TTL)
+	d, err := a.node.Pause(ctx, selected, request.TTL)
 	a.auditPause(r, &request, &d, err)
 	return d, err
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 
@@ -11,15 +10,10 @@ import (
 
 const purgePath = "/v1/counters/{origin}"
 
-// purgeNode is a [Node] that can purge, as murmurate.Node can.
-type purgeNode interface {
-	Purge(ctx context.Context, origin limiter.Origin) (counters int, err error)
-}
-
 // purge serves DELETE /v1/counters/{origin}.
 func (a *API) purge(w http.ResponseWriter, r *http.Request) {
 	origin, _ := limiter.ParseOrigin(r.PathValue("origin")) // the node refuses the zero value
-	switch counters, err := a.node.(purgeNode).Purge(r.Context(), origin); {
+	switch counters, err := a.node.Purge(r.Context(), origin); {
 	case writeIfInputError(w, err):
 	case err != nil:
 		a.audit(r, slog.LevelWarn, "purge not confirmed", "origin", origin.String(), "counters", counters, "error", err)

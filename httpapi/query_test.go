@@ -28,7 +28,7 @@ func TestUnknownParameters(t *testing.T) {
 			wantProblem(t, serve(h, c.method, c.path, c.body), http.StatusBadRequest, c.field, c.words)
 		}
 	}
-	if node := o.Node.(adminFake); len(node.asked)+len(node.resets) != 0 {
+	if node := o.Node.(*fakeNode); len(node.asked)+len(node.resets) != 0 {
 		t.Errorf("asked %v, reset %q", node.asked, node.resets)
 	}
 	for _, path := range []string{"/?x", "/livez?x=1", "/readyz?verbos", "/openapi.json?x", "/gateway/?explan=1"} { // asked by other programs

@@ -10,7 +10,7 @@ import (
 // WithReportedCosts lets handlers report what a request really cost, with [ReportUsage],
 // [ReportCosts] or [ReportCost]. The cost charged before the handler, from the policy, [WithCost] or
 // [WithCosts], is then an estimate. It stays charged if the handler reports nothing, and is
-// refunded if the client leaves before the handler starts. The node must be a [CostsSettler].
+// refunded if the client leaves before the handler starts. The node must have SettleSoon and SettleCostsSoon.
 //
 // With [WithCostAfter] or [WithCostsAfter], their function is called only if the handler has
 // reported nothing.

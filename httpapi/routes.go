@@ -55,36 +55,19 @@ func (a *API) Routes() []Route {
 		{http.MethodGet, "/openapi.json", "this interface, as OpenAPI 3.1", access.View, (*API).openAPI},
 		{http.MethodGet, livePath, "whether the process answers", access.Probe, plain(livez)},
 		{http.MethodGet, readyPath, "whether the node is ready; ?verbose lists each condition", access.Probe, (*API).readyz},
+		{http.MethodPost, "/v1/peek", "the counters of a request, without charging: " + exampleTarget, access.View, (*API).peekTarget},
+		{http.MethodPost, "/v1/reset", `reset them, or with {"policy":"login","all":true} all counters of a policy (administration)`, access.Support, (*API).resetTarget},
+		{http.MethodGet, inlinePoliciesPath, "the one-line limits that checks have declared (administration)", access.Read, (*API).inlinePolicies},
+		{http.MethodPost, "/v1/why", `the counters, overrides and recent denials of a key in all policies: {"key":"user:42"} (administration)`, access.Read, (*API).why},
+		{http.MethodGet, usagePath, "what each key has used; ?policy=&period=previous&format=csv (administration)", access.Read, (*API).listUsage},
+		{http.MethodPost, adjustPath, "add usage, or subtract it (administration): " + exampleAdjust, access.Check, (*API).adjust},
+		{http.MethodPost, "/v1/erase", `delete a key with its history: {"policy":"plan","key":"acme"} (administration)`, access.Manage, (*API).erase},
+		{http.MethodDelete, purgePath, "delete all inline, redis or envoy counters (administration)", access.Operate, (*API).purge},
+		{http.MethodGet, "/v1/backup", "download the cluster's quotas and run-time overrides (administration)", access.Operate, (*API).backup},
+		{http.MethodPost, "/v1/restore", "merge such a file into the cluster (administration)", access.Operate, (*API).restore},
+		{http.MethodGet, "/v1/doctor", "what is unsafe or failing on any member, and how to fix it (administration)", access.Operate, (*API).doctor},
 	}
-	if _, ok := a.node.(CounterAdmin); ok {
-		routes = append(routes,
-			Route{http.MethodPost, "/v1/peek", "the counters of a request, without charging: " + exampleTarget, access.View, (*API).peekTarget},
-			Route{http.MethodPost, "/v1/reset", `reset them, or with {"policy":"login","all":true} all counters of a policy (administration)`, access.Support, (*API).resetTarget})
-	}
-	if _, ok := a.node.(inlineNode); ok {
-		routes = append(routes, Route{http.MethodGet, inlinePoliciesPath, "the one-line limits that checks have declared (administration)", access.Read, (*API).inlinePolicies})
-	}
-	if _, ok := a.node.(whyNode); ok {
-		routes = append(routes, Route{http.MethodPost, "/v1/why", `the counters, overrides and recent denials of a key in all policies: {"key":"user:42"} (administration)`, access.Read, (*API).why})
-	}
-	if _, ok := a.node.(usageNode); ok {
-		routes = append(routes, Route{http.MethodGet, usagePath, "what each key has used; ?policy=&period=previous&format=csv (administration)", access.Read, (*API).listUsage})
-	}
-	if _, ok := a.node.(adjustNode); ok {
-		routes = append(routes, Route{http.MethodPost, adjustPath, "add usage, or subtract it (administration): " + exampleAdjust, access.Check, (*API).adjust})
-	}
-	if _, ok := a.node.(eraseNode); ok {
-		routes = append(routes, Route{http.MethodPost, "/v1/erase", `delete a key with its history: {"policy":"plan","key":"acme"} (administration)`, access.Manage, (*API).erase})
-	}
-	if _, ok := a.node.(purgeNode); ok {
-		routes = append(routes, Route{http.MethodDelete, purgePath, "delete all inline, redis or envoy counters (administration)", access.Operate, (*API).purge})
-	}
-	if _, ok := a.node.(backupNode); ok {
-		routes = append(routes,
-			Route{http.MethodGet, "/v1/backup", "download the cluster's quotas and run-time overrides (administration)", access.Operate, (*API).backup},
-			Route{http.MethodPost, "/v1/restore", "merge such a file into the cluster (administration)", access.Operate, (*API).restore})
-	}
-	if _, ok := a.node.(topNode); ok {
+	if a.topKeys != nil {
 		routes = append(routes, Route{http.MethodGet, topPath, "the busiest and the most denied keys of the cluster; ?policy=&limit=&window= (administration)", access.Read, (*API).top})
 	}
 	if a.cluster != nil {
@@ -98,18 +81,12 @@ func (a *API) Routes() []Route {
 			Route{http.MethodGet, overridesPath, "the overrides that were set at run time; ?policy= (administration)", access.Read, listing("overrides", (*API).listOverrides)},
 			Route{http.MethodGet, overridePath, "the one of a key (administration)", access.Read, withTarget((*API).byPath, (*API).getOverride)},
 			Route{http.MethodPut, overridePath, `set it, such as {"limits":[{"name":"minute","rate":"600/min"}],"expires_in":"24h"}, {"unlimited":true} or {"blocked":true} (administration)`, access.Support, withTarget((*API).byPath, (*API).putOverride)},
-			Route{http.MethodDelete, overridePath, "remove it (administration)", access.Support, withTarget((*API).byPath, (*API).removeOverride)})
-	}
-	if _, ok := a.overrides.(TargetOverrides); ok {
-		routes = append(routes,
+			Route{http.MethodDelete, overridePath, "remove it (administration)", access.Support, withTarget((*API).byPath, (*API).removeOverride)},
 			Route{http.MethodPost, overridesPath + "/set", `set the override of a key, attributes or a network: {"policy":"api","cidr":"10.0.0.0/8","blocked":true} (administration)`, access.Support, (*API).postOverride},
 			Route{http.MethodPost, overridesPath + "/get", `show it: {"policy":"api","cidr":"10.0.0.0/8"} (administration)`, access.Read, withTarget((*API).byBody, (*API).getOverride)},
 			Route{http.MethodPost, overridesPath + "/remove", `remove it, with the same body; "layer":true removes only its layer (administration)`, access.Support, (*API).postRemoveOverride})
 	}
-	if _, ok := a.node.(doctorNode); ok {
-		routes = append(routes, Route{http.MethodGet, "/v1/doctor", "what is unsafe or failing on any member, and how to fix it (administration)", access.Operate, (*API).doctor})
-	}
-	if _, ok := a.node.(comparingNode); ok {
+	if a.compare != nil {
 		routes = append(routes, Route{http.MethodPost, "/v1/config/diff", "what a configuration would change, for murmurate config diff (administration)", access.Operate, (*API).configDiff})
 	}
 	if a.metrics != nil {

@@ -12,12 +12,14 @@ func full(t *testing.T) *API { return New(fullOptions(t)) }
 func fullOptions(t *testing.T) Options {
 	node := newFake(t, api())
 	return Options{
-		Node:      adminFake{node},
-		Overrides: &fakeOverrides{set: node.set},
-		Cluster:   func(string, string) (ClusterStatus, error) { return ClusterStatus{}, nil },
-		Evict:     func(string, bool) error { return nil },
-		Metrics:   http.NotFoundHandler(),
-		OpenAdmin: true,
+		Node:          node,
+		Overrides:     &fakeOverrides{set: node.set},
+		Cluster:       func(string, string) (ClusterStatus, error) { return ClusterStatus{}, nil },
+		Evict:         func(string, bool) error { return nil },
+		TopKeys:       fakeTopKeys,
+		CompareConfig: fakeCompareConfig,
+		Metrics:       http.NotFoundHandler(),
+		OpenAdmin:     true,
 	}
 }
 

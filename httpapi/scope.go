@@ -4,54 +4,28 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/config/diff"
+	"github.com/murmurate/murmurate/internal/doctor"
+	"github.com/murmurate/murmurate/internal/store/backupfile"
+	"github.com/murmurate/murmurate/limiter"
 
 	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// ScopableNode is the Node of an API whose tokens may have a scope.
-type ScopableNode interface {
-	Node
-	CounterAdmin
-	adjustNode
-	clusterPoliciesNode
-	eraseNode
-	inlineNode
-	pauser
-	silenceNode
-	topNode
-	usageNode
-	usageSettler
-	whyNode
-	CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome
-	WaitCheck(ctx context.Context, r policy.Request) (policy.Decision, error)
-	SettleCosts(ctx context.Context, receipt string, costs policy.Costs) (policy.Decision, error)
-	Fingerprint(policyName, key string) (string, error)
-	// CheckReceipt and CheckLease return a policy.ErrInput unless scope has all the policies of a receipt or a
-	// concurrency lease.
-	CheckReceipt(receipt string, scope *policy.Scope) error
-	CheckLease(lease string, scope *policy.Scope) error
-}
-
-// ScopableOverrides are the Overrides of an API whose tokens may have a scope.
-type ScopableOverrides interface {
-	Overrides
-	TargetOverrides
-	LayerOverrides
-	OverrideLister
-}
-
 // confine replaces everything through which the handlers of a reach the node, so that no handler has to
 // think of the scope.
 func (a *API) confine(scope *policy.Scope) {
-	node := &scopedNode{whole: a.node.(ScopableNode), scope: scope}
+	node := &scopedNode{whole: a.node, scope: scope}
 	a.node = node
 	a.outline = new(atomic.Pointer[encodedOutline])
 	if a.overrides != nil {
-		a.overrides = &scopedOverrides{whole: a.overrides.(ScopableOverrides), node: node}
+		a.overrides = &scopedOverrides{whole: a.overrides, node: node}
 	}
 	if explain := a.explain; explain != nil {
 		a.explain = func(r policy.Request) []policy.Explanation {
@@ -59,6 +33,13 @@ func (a *API) confine(scope *policy.Scope) {
 			return explain(r)
 		}
 	}
+	if topKeys := a.topKeys; topKeys != nil {
+		a.topKeys = func(ctx context.Context, q topkeys.Query) topkeys.Report {
+			q.Scope = scope
+			return topKeys(ctx, q)
+		}
+	}
+	a.compare = func(diff.Outline) (diff.Diff, error) { return diff.Diff{}, errWholeNode }
 	if cluster := a.cluster; cluster != nil {
 		a.cluster = func(policyName, key string) (ClusterStatus, error) {
 			return node.clusterStatus(cluster, policyName, key)
@@ -69,11 +50,9 @@ func (a *API) confine(scope *policy.Scope) {
 // scopedNode is a node as a caller with a scope sees it. It does not embed the node, so a
 // method that nobody has confined is missing, rather than open.
 type scopedNode struct {
-	whole ScopableNode
+	whole Node
 	scope *policy.Scope
 }
-
-var _ ScopableNode = (*scopedNode)(nil)
 
 // reworded returns err, unless that is about an unknown policy. The node's text may then suggest a policy of others.
 func (n *scopedNode) reworded(err error, policyName string) error {
@@ -159,10 +138,6 @@ func (n *scopedNode) Pause(ctx context.Context, r policy.Request, length time.Du
 	return d, n.reworded(err, r.Policy)
 }
 
-func (n *scopedNode) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
-	return n.CheckAllInto(ctx, nil, rs)
-}
-
 func (n *scopedNode) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
 	for i := range rs {
 		rs[i].Scope = n.scope
@@ -221,11 +196,6 @@ func (n *scopedNode) ResetTarget(ctx context.Context, t policy.Target) (policy.C
 	return onTarget(n, &t, func() (policy.Counters, error) { return n.whole.ResetTarget(ctx, t) })
 }
 
-func (n *scopedNode) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	t := policy.Target{Policy: policyName, Key: key}
-	return onTarget(n, &t, func() (policy.Decision, error) { return n.whole.Reset(ctx, policyName, key) })
-}
-
 func (n *scopedNode) ResetPolicy(policyName string) error {
 	if err := n.scope.Check(policyName); err != nil {
 		return err
@@ -264,10 +234,23 @@ func (n *scopedNode) Why(ctx context.Context, t policy.Target) (policy.KeyReport
 	return n.whole.Why(ctx, t)
 }
 
-func (n *scopedNode) TopKeys(ctx context.Context, q topkeys.Query) topkeys.Report {
-	q.Scope = n.scope
-	return n.whole.TopKeys(ctx, q)
+// errWholeNode refuses a call that concerns all policies. Such calls need access.Operate, which no caller
+// with a scope has, so it appears only if a route names the wrong action.
+var errWholeNode = errors.New("this needs a token without a scope")
+
+func (*scopedNode) Purge(context.Context, limiter.Origin) (counters int, err error) {
+	return 0, errWholeNode
 }
+
+func (*scopedNode) Backup(context.Context, io.Writer) (backupfile.Summary, error) {
+	return backupfile.Summary{}, errWholeNode
+}
+
+func (*scopedNode) Restore(context.Context, io.Reader, backupfile.RestoreOptions) (backupfile.RestoreReport, error) {
+	return backupfile.RestoreReport{}, errWholeNode
+}
+
+func (*scopedNode) Doctor(context.Context) doctor.Report { return doctor.Report{} }
 
 // clusterStatus calls whole, and leaves out the number of keys, which includes those of others.
 func (n *scopedNode) clusterStatus(whole func(policyName, key string) (ClusterStatus, error), policyName, key string) (ClusterStatus, error) {
@@ -286,14 +269,8 @@ func (n *scopedNode) clusterStatus(whole func(policyName, key string) (ClusterSt
 // scopedOverrides are the overrides as a caller with a scope sees them. A fingerprint can find and remove one,
 // because they are kept by policy. It cannot set one, which would replace that of the fingerprint's own policy.
 type scopedOverrides struct {
-	whole ScopableOverrides
+	whole Overrides
 	node  *scopedNode
-}
-
-var _ ScopableOverrides = (*scopedOverrides)(nil)
-
-func (o *scopedOverrides) Overrides() []policy.RuntimeOverride {
-	return slices.DeleteFunc(slices.Clone(o.whole.Overrides()), func(r policy.RuntimeOverride) bool { return !o.node.scope.Has(r.Policy) })
 }
 
 func (o *scopedOverrides) ListOverrides(ctx context.Context, wanted func(policyName string) bool) []policy.RuntimeOverride {
@@ -326,16 +303,4 @@ func (o *scopedOverrides) RemoveTargetOverride(t policy.Target) (bool, error) {
 
 func (o *scopedOverrides) RemoveOverrideLayer(t policy.Target) (bool, error) {
 	return onPolicy(o.node, t.Policy, func() (bool, error) { return o.whole.RemoveOverrideLayer(t) })
-}
-
-func (o *scopedOverrides) SetOverride(policyName, key string, override policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error) {
-	return o.SetTargetOverride(policy.Target{Policy: policyName, Key: key}, override, expiresIn)
-}
-
-func (o *scopedOverrides) Override(policyName, key string) (policy.RuntimeOverride, bool, error) {
-	return o.TargetOverride(policy.Target{Policy: policyName, Key: key})
-}
-
-func (o *scopedOverrides) RemoveOverride(policyName, key string) (bool, error) {
-	return o.RemoveTargetOverride(policy.Target{Policy: policyName, Key: key})
 }

@@ -56,29 +56,14 @@ func (s *settlement) apply(ctx context.Context, node Node) (policy.Decision, err
 	if s.costs == nil {
 		return node.Settle(ctx, s.receipt, s.cost)
 	}
-	named, ok := node.(interface {
-		SettleCosts(context.Context, string, policy.Costs) (policy.Decision, error)
-	})
-	if !ok {
-		return policy.Decision{}, response.Invalid("costs", "this node cannot settle named costs: give cost instead")
-	}
-	return named.SettleCosts(ctx, s.receipt, *s.costs)
-}
-
-// usageSettler is a node that reads a provider's usage object, as murmurate.Node does.
-type usageSettler interface {
-	SettleUsage(ctx context.Context, receipt string, s policy.Settlement) (policy.Decision, error)
+	return node.SettleCosts(ctx, s.receipt, *s.costs)
 }
 
 // applyUsage settles s, for which fromProvider is true.
 func (s *settlement) applyUsage(ctx context.Context, node Node) (policy.Decision, error) {
-	settler, ok := node.(usageSettler)
-	if !ok {
-		return policy.Decision{}, response.Invalid("usage", "this node cannot read a usage object or a model: give cost or costs instead")
-	}
 	actual := policy.Settlement{Usage: s.usage, Model: s.model, Calls: s.calls, Partial: s.partial, SkipUnpriced: s.skipUnpriced}
 	if s.costs != nil {
 		actual.Costs = *s.costs
 	}
-	return settler.SettleUsage(ctx, s.receipt, actual)
+	return node.SettleUsage(ctx, s.receipt, actual)
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -14,12 +13,7 @@ import (
 
 const topPath = "/v1/top"
 
-// topNode is a Node that can serve GET /v1/top, such as the node of package server.
-type topNode interface {
-	TopKeys(ctx context.Context, q topkeys.Query) topkeys.Report
-}
-
-// top serves GET /v1/top. The node is a topNode.
+// top serves GET /v1/top.
 func (a *API) top(w http.ResponseWriter, r *http.Request) {
 	q, err := topQuery(r.URL.Query())
 	if err != nil {
@@ -33,7 +27,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 	if q.Policy != "" && q.Policy != policy.InlineName && !policy.IsInline(q.Policy) && !policy.IsListenerLabel(q.Policy) {
 		unknown = a.policiesFor(q.Policy).lacks(q.Policy)
 	}
-	report := a.node.(topNode).TopKeys(r.Context(), q)
+	report := a.topKeys(r.Context(), q)
 	if unknown != nil && len(report.Busiest.Keys) == 0 { // a removed policy may still have counts
 		response.WriteProblem(w, response.ProblemOf(unknown))
 		return

@@ -10,8 +10,8 @@ import (
 	"github.com/murmurate/murmurate/internal/activity/topkeys"
 )
 
-// TopKeys reports one key with every field, unless the policy is "none".
-func (adminFake) TopKeys(_ context.Context, q topkeys.Query) topkeys.Report {
+// fakeTopKeys reports one key with every field, unless the policy is "none".
+func fakeTopKeys(_ context.Context, q topkeys.Query) topkeys.Report {
 	now := time.Now()
 	r := topkeys.NewRecorder(topkeys.Settings{Enabled: true, RevealKeys: true}, now)
 	long := string(make([]byte, topkeys.MaxKeyBytes+1))
@@ -48,7 +48,7 @@ func TestInvalidTopQuery(t *testing.T) {
 		"window=59s": "window", "window=5": "window", "window=month": "window", "window=-5m": "window",
 		"policy=a+b": "policy", "policy=a&policy=b": "policy",
 	} {
-		h := New(Options{Node: fullOptions(t).Node, Tokens: []string{adminToken}}).Handler()
+		h := New(Options{Node: newFake(t, api()), TopKeys: fakeTopKeys, Tokens: []string{adminToken}}).Handler()
 		wantProblem(t, serve(h, "GET", topPath+"?"+query, "", withToken...), http.StatusBadRequest, field, "must be")
 	}
 }

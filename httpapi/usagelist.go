@@ -19,11 +19,6 @@ import (
 
 const usagePath = wire.UsagePath
 
-// usageNode is a Node that serves GET /v1/usage, as murmurate.Node does.
-type usageNode interface {
-	ListUsage(ctx context.Context, q policy.UsageQuery) (policy.UsagePage, error)
-}
-
 // listUsage serves GET /v1/usage.
 func (a *API) listUsage(w http.ResponseWriter, r *http.Request) {
 	values := r.URL.Query()
@@ -111,7 +106,7 @@ func (a *API) sendUsagePage(ctx context.Context, w *budget.Download, out *transf
 		buffered, release := wire.WithUsageBuffer(ctx)
 		defer release()
 		var page policy.UsagePage
-		page, readErr = a.node.(usageNode).ListUsage(buffered, *q)
+		page, readErr = a.node.ListUsage(buffered, *q)
 		if readErr == nil {
 			encode(body, &page)
 		}

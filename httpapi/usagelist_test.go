@@ -20,7 +20,7 @@ import (
 
 // hookedLister calls before ahead of each page.
 type hookedLister struct {
-	adminFake
+	*fakeNode
 	before func(ctx context.Context, cursor string) error
 }
 
@@ -28,11 +28,11 @@ func (n hookedLister) ListUsage(ctx context.Context, q policy.UsageQuery) (polic
 	if err := n.before(ctx, q.Cursor); err != nil {
 		return policy.UsagePage{}, err
 	}
-	return n.adminFake.ListUsage(ctx, q)
+	return n.fakeNode.ListUsage(ctx, q)
 }
 
 func listerAPI(t *testing.T, before func(context.Context, string) error) http.Handler {
-	return New(Options{Node: hookedLister{adminFake{newFake(t, api())}, before}, OpenAdmin: true}).Handler()
+	return New(Options{Node: hookedLister{newFake(t, api()), before}, OpenAdmin: true}).Handler()
 }
 
 func download(t *testing.T, client *http.Client, url string) (string, error) {

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -13,11 +12,6 @@ import (
 )
 
 var whyNames = []string{"policy", "key", "attributes"}
-
-// whyNode is a Node that serves POST /v1/why, as murmurate.Node does.
-type whyNode interface {
-	Why(ctx context.Context, t policy.Target) (policy.KeyReport, error)
-}
 
 // keyReportJSON is the JSON form of a policy.KeyReport.
 type keyReportJSON struct {
@@ -95,7 +89,7 @@ func (a *API) why(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	report, err := a.node.(whyNode).Why(r.Context(), t.Target)
+	report, err := a.node.Why(r.Context(), t.Target)
 	if writeIfInputError(w, err) {
 		return
 	}

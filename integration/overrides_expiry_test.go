@@ -190,8 +190,5 @@ func TestLayersOverHTTP(t *testing.T) {
 		} {
 			wantParts(t, c.method+" "+c.path+" "+c.body, answerOf(api, c.method, c.path, c.body), c.want...)
 		}
-		type basic = httpapi.Overrides
-		without := httpapi.New(httpapi.Options{Node: n, Overrides: struct{ basic }{n}, OpenAdmin: true}).Handler()
-		wantParts(t, "without LayerOverrides", answerOf(without, "PUT", path, "{"+boost), " 400 ", "not supported")
 	}, p)
 }

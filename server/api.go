@@ -69,6 +69,8 @@ func (s *Server) newAPI(openAdmin bool) *httpapi.API {
 		Evict:          evictFrom(s.node),
 		Explain:        s.node.Explain,
 		Overrides:      s.node,
+		TopKeys:        s.topKeys,
+		CompareConfig:  s.compareConfig,
 		Ready:          s.Readiness,
 		Metrics:        s.metricsHandler(),
 		Profiler:       s.options.Profiler,

@@ -17,27 +17,21 @@ func (s *Server) compare(next diff.Outline) diff.Diff {
 	return diff.Compare(diff.NewOutline(*s.settings.Load(), s.node.Policies()), next)
 }
 
-// comparingNode adds POST /v1/config/diff to the API of a node.
-type comparingNode struct {
-	topNode
-	server *Server
-}
-
 var errLacksPoliciesDir = &policy.InputError{
 	Field:  "policies_dir",
 	Detail: "the node gets it from its environment or flags: set MURMURATE_POLICIES_DIR to the directory of the new policies",
 }
 
-func (n comparingNode) CompareConfig(next diff.Outline) (diff.Diff, error) {
-	s := n.server
+// compareConfig answers POST /v1/config/diff.
+func (s *Server) compareConfig(next diff.Outline) (diff.Diff, error) {
 	if fixed := s.options.Policies; fixed != nil { // a reload ignores the file's policies too
 		next = diff.NewOutline(next.Settings, fixed)
 	} else if diff.LacksPoliciesDir(*s.settings.Load(), next.Settings) {
 		return diff.Diff{}, errLacksPoliciesDir
 	}
-	diff := s.compare(next)
-	diff.AddVerdict((*node.Node)(s.node).Verdict(context.Background(), *s.settings.Load(), &next))
-	return diff, nil
+	changes := s.compare(next)
+	changes.AddVerdict((*node.Node)(s.node).Verdict(context.Background(), *s.settings.Load(), &next))
+	return changes, nil
 }
 
 // maxLoggedChanges bounds each kind of line that a reload logs about its comparison.

@@ -36,7 +36,7 @@ func diffWith(t *testing.T, s *Server, text string, env ...string) (diff.Diff, e
 	t.Helper()
 	outline, _, err := config.Outline(config.Source{File: testOptions(t, text).File, Env: env})
 	testkit.Must(t, err)
-	return s.apiNode().(comparingNode).CompareConfig(outline)
+	return s.compareConfig(outline)
 }
 
 // brief lists the changes of a comparison, and the causes of its durable losses.

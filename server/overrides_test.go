@@ -15,12 +15,6 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-var (
-	_ httpapi.TargetOverrides = (*murmurate.Node)(nil)
-	_ httpapi.LayerOverrides  = (*murmurate.Node)(nil)
-	_ httpapi.CounterAdmin    = (*murmurate.Node)(nil)
-)
-
 // Whoever sets one override too many is told that another attempt does not help.
 func TestOverrideWithoutRoom(t *testing.T) {
 	t.Parallel()

@@ -5,23 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/access"
-	"github.com/murmurate/murmurate/internal/node"
-	"github.com/murmurate/murmurate/policy"
 )
-
-// The API relies on these to confine a token with a scope.
-var (
-	_ httpapi.ScopableNode      = comparingNode{}
-	_ httpapi.ScopableOverrides = topNode{}.Node
-)
-
-func (n comparingNode) CheckReceipt(receipt string, scope *policy.Scope) error {
-	return (*node.Node)(n.Node).CheckReceipt(receipt, scope)
-}
-
-func (n comparingNode) CheckLease(lease string, scope *policy.Scope) error {
-	return (*node.Node)(n.Node).CheckLease(lease, scope)
-}
 
 // metricsHandler serves /metrics, within the scope of the caller.
 func (s *Server) metricsHandler() http.Handler {

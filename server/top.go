@@ -7,7 +7,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/node"
 
-	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/activity/topkeys"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -27,15 +26,10 @@ func (s *Server) serveTop() {
 	})
 }
 
-// topNode adds GET /v1/top to the API of a node.
-type topNode struct {
-	*murmurate.Node
-	top *topkeys.Recorder
-}
-
-func (n topNode) TopKeys(ctx context.Context, q topkeys.Query) topkeys.Report {
-	return n.top.Report(q, func(request []byte) (replies []topkeys.Reply) {
-		for _, r := range (*node.Node)(n.Node).Calls().CallAll(ctx, topkeys.Service, request, topTimeout) {
+// topKeys answers GET /v1/top.
+func (s *Server) topKeys(ctx context.Context, q topkeys.Query) topkeys.Report {
+	return s.top.Report(q, func(request []byte) (replies []topkeys.Reply) {
+		for _, r := range (*node.Node)(s.node).Calls().CallAll(ctx, topkeys.Service, request, topTimeout) {
 			reply := topkeys.Reply{Node: r.Member, Body: r.Body}
 			if errors.Is(r.Err, peercall.ErrNoService) {
 				reply.Missing = topkeys.Unsupported

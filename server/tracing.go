@@ -55,15 +55,14 @@ func (s *Server) traced(api http.Handler) http.Handler {
 
 // apiNode returns the node that the HTTP API serves. It is a tracedNode only if tracing is on.
 func (s *Server) apiNode() httpapi.Node {
-	node := comparingNode{topNode{s.node, s.top}, s}
 	if s.tracer == nil {
-		return node
+		return s.node
 	}
-	return tracedNode{node}
+	return tracedNode{s.node}
 }
 
 // tracedNode adds decisions to the span of their request.
-type tracedNode struct{ comparingNode }
+type tracedNode struct{ *murmurate.Node }
 
 func (n tracedNode) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	d, err := n.Node.Check(ctx, r)

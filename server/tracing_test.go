@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/observe/tracing/tracingtest"
 )
@@ -115,7 +116,7 @@ func TestTracingOffAddsNoWrapper(t *testing.T) {
 		o.NoListen = true
 		s := startWith(t, o)
 		api := http.NewServeMux()
-		if _, bare := s.apiNode().(comparingNode); !bare || s.traced(api) != http.Handler(api) {
+		if _, bare := s.apiNode().(*murmurate.Node); !bare || s.traced(api) != http.Handler(api) {
 			t.Errorf("off %s: the node or the API is wrapped", name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,6 +20,7 @@ type Limiter struct {
 	repeat  bool // answers[0] is returned for every request
 
 	mu          sync.Mutex
+	limitScope  *routescope.Scope      // nil until it is needed
 	set         *policy.Set            // nil: every policy exists
 	generated   map[string]*policy.Set // copies of the built-in policy by name, used while set is nil
 	consumed    int                    // number of answers consumed
@@ -202,4 +204,14 @@ func (l *Limiter) next(r *policy.Request) Answer {
 		l.consumed++
 	}
 	return a
+}
+
+// LimitScope returns what the one-line limits of this limiter have in common. It is for package httpapi.
+func (l *Limiter) LimitScope() *routescope.Scope {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.limitScope == nil {
+		l.limitScope = routescope.New()
+	}
+	return l.limitScope
 }

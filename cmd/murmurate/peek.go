@@ -86,9 +86,6 @@ func (p peeked) text(w *strings.Builder) {
 		p.decision.text(w)
 	}
 	w.WriteString(p.notes(noCounter) + p.verdictFlags(p.byKey))
-	if p.DependsOn == nil && len(p.Tiers) > 0 { // the API has a Node that is no httpapi.CounterAdmin
-		w.WriteString(withoutTier(p.Tiers))
-	}
 }
 
 // usageText shows the counters of a key whose limits are not known.

@@ -8,7 +8,7 @@ import (
 )
 
 // customDenial returns the denial that the named policy configures, or nil.
-func (f *RefusalWriter) customDenial(policyName string) *denial.Response {
+func (f *Responder) customDenial(policyName string) *denial.Response {
 	return f.custom.Get(f.Policies(), compileDenials)[policyName]
 }
 

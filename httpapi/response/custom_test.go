@@ -12,7 +12,7 @@ func TestCustomDenialIsCompiledOnce(t *testing.T) {
 	p := policy.Default()
 	p.Deny.Body = "slow down"
 	set := testkit.Value(policy.NewSet(p))
-	f := &RefusalWriter{Policies: func() *policy.Set { return set }}
+	f := &Responder{Policies: func() *policy.Set { return set }}
 	if first := f.customDenial(p.Name); first == nil || first != f.customDenial(p.Name) {
 		t.Error("the denial is not compiled exactly once")
 	}

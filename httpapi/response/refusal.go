@@ -19,9 +19,9 @@ type Refusal struct {
 	grpcCode    grpcCode
 }
 
-// Prepare sets the headers of the denial d in h, and returns the status and body to send. The
+// prepare sets the headers of the denial d in h, and returns the status and body to send. The
 // rate limit headers are set already. request is what the policies saw.
-func (f *RefusalWriter) Prepare(h http.Header, r *http.Request, request RequestLine, d *policy.Decision, limits []Limit) Refusal {
+func (f *Responder) prepare(h http.Header, r *http.Request, request RequestLine, d *policy.Decision, limits []Limit) Refusal {
 	f.Headers.WriteRetryAfter(h, limits)
 	DiscourageRetry(h, RetryAfter(limits))
 	h["Cache-Control"] = httpsyntax.NoStore
@@ -69,15 +69,24 @@ func DiscourageRetry(h http.Header, waitSeconds int64) {
 }
 
 // RequestLine is the method and path of the client's request.
-type RequestLine struct{ Method, Path string }
+type RequestLine interface {
+	Method() string
+	Path() string
+}
+
+// ownLine is the RequestLine of a request that the client has sent itself.
+type ownLine struct{ request *http.Request }
+
+func (l ownLine) Method() string { return l.request.Method }
+func (l ownLine) Path() string   { return l.request.URL.EscapedPath() }
 
 // templateValues returns the values for the placeholders of a custom denial.
-func (f *RefusalWriter) templateValues(h http.Header, request RequestLine, d *policy.Decision, limits []Limit) *denial.Values {
+func (f *Responder) templateValues(h http.Header, request RequestLine, d *policy.Decision, limits []Limit) *denial.Values {
 	v := f.Headers.DenialValues(h, limits)
 	v.Status = strconv.Itoa(StatusOf(d))
 	v.Policy = d.Policy
-	v.Method = request.Method
-	v.Path = request.Path
+	v.Method = request.Method()
+	v.Path = request.Path()
 	return v
 }
 

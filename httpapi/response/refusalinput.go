@@ -14,7 +14,7 @@ import (
 
 // RefuseInput answers a request whose check failed with a policy.ErrInput. Either the client or
 // the application may be at fault.
-func (f *RefusalWriter) RefuseInput(w http.ResponseWriter, r *http.Request, err error) {
+func (f *Responder) RefuseInput(w http.ResponseWriter, r *http.Request, err error) {
 	switch input, ok := errors.AsType[*policy.InputError](err); {
 	case ok && input.Token:
 		if !f.answerPreflight(w, r) {
@@ -85,7 +85,7 @@ func WriteInvalidToken(w http.ResponseWriter, r *http.Request, err *policy.Input
 }
 
 // logInvalid tells the developer why an attribute was refused, which the response does not say.
-func (f *RefusalWriter) logInvalid(ctx context.Context, input *policy.InputError) {
+func (f *Responder) logInvalid(ctx context.Context, input *policy.InputError) {
 	skipped, due := f.invalidLogged.Due(struct{}{}, time.Now())
 	if !due {
 		return

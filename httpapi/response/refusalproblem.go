@@ -20,7 +20,7 @@ const (
 
 // problemOf returns the problem for a denial. A denial by a share or a failure mode is
 // reported as reduced capacity, even if the client's own requests used up the share.
-func (f *RefusalWriter) problemOf(d *policy.Decision, limits []Limit) *Problem {
+func (f *Responder) problemOf(d *policy.Decision, limits []Limit) *Problem {
 	p := &Problem{Type: QuotaExceeded, Title: "Quota Exceeded", Status: StatusOf(d)}
 	p.Cause = d.Cause.String()
 	p.Violated = Violated(limits)
@@ -59,7 +59,7 @@ func (f *RefusalWriter) problemOf(d *policy.Decision, limits []Limit) *Problem {
 
 // paused reports whether a pause denies d. The result of a limit without room looks the same in
 // a pause and in a cooldown, so it counts only if its policy has no cooldown.
-func (f *RefusalWriter) paused(d *policy.Decision) bool {
+func (f *Responder) paused(d *policy.Decision) bool {
 	if slices.ContainsFunc(d.Limits, func(l policy.LimitResult) bool { return l.Paused() && !l.Shadow }) {
 		return true
 	}

@@ -2,11 +2,8 @@ package routescope
 
 import (
 	"log/slog"
-	"reflect"
-	"runtime"
 	"sync"
 	"sync/atomic"
-	"weak"
 
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/policy/routelimit"
@@ -24,12 +21,11 @@ type Scope struct {
 	// Shared is set if the node joins a cluster, or the client has another address than the default.
 	// Other services may then count there too, so an unsafe name stops the program at its start.
 	Shared bool
-	// Logger is the node's logger, or nil. It is weak because the user's handler may refer to the node,
-	// which would then never be freed. The node keeps the logger alive.
-	Logger weak.Pointer[slog.Logger]
-	// WhyAlone, if not nil, returns a warning if node counts alone although the user may expect a
-	// cluster, or else "". It is given the node because a reference would keep that alive.
-	WhyAlone func(node any) string
+	// Logger is the node's logger, or nil.
+	Logger *slog.Logger
+	// WhyAlone, if not nil, returns a warning if the node counts alone although the user may expect a
+	// cluster, or else "".
+	WhyAlone func() string
 
 	Warnings Warnings
 	// WideProxies is set at any time by a middleware that trusts too wide a network. The last one wins.
@@ -41,27 +37,25 @@ type Scope struct {
 	ties ties
 }
 
-// scopes maps a weak pointer to each node or client to its *Scope.
-var scopes sync.Map
-
-// Of returns the scope of a node or client, which must not be nil. Those that are not pointers have
-// no identity, and get one scope per type.
-func Of(node any) *Scope {
-	value := reflect.ValueOf(node)
-	if value.Kind() != reflect.Pointer {
-		scope, _ := scopes.LoadOrStore(value.Type(), newScope())
-		return scope.(*Scope)
-	}
-	pointer := (*byte)(value.UnsafePointer())
-	key := any(weak.Make(pointer))
-	scope, known := scopes.LoadOrStore(key, newScope())
-	if !known {
-		runtime.AddCleanup(pointer, scopes.Delete, key)
-	}
-	return scope.(*Scope)
+// Owner is a node or a client. A type that embeds one shares its scope.
+type Owner interface {
+	LimitScope() *Scope
 }
 
-func newScope() *Scope {
+// others is the scope of all checkers that are no [Owner]. Two limits of one checker must be in one
+// scope, or they could get the same name.
+var others = New()
+
+// Of returns the scope of a checker.
+func Of(checker any) *Scope {
+	if owner, ok := checker.(Owner); ok {
+		return owner.LimitScope()
+	}
+	return others
+}
+
+// New returns a scope without limits.
+func New() *Scope {
 	return &Scope{
 		ties: ties{
 			lines:     make(map[lineKey]*line),

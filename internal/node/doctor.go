@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -89,7 +88,7 @@ func (n *Node) serveDoctor(context.Context, string, []byte) ([]byte, error) {
 	memory := doctor.Memory{MaxKeys: int64(n.tables.MaxKeys), KeysThatFit: ceiling.Keys(hasDisk), Limited: limited}
 
 	found := slices.Concat(n.failedConditions(), n.outdatedSeeds(), settings.Findings(), doctor.Protection(settings.Policies), memory.Findings())
-	if inMiddleware := routescope.Of(n).WideProxies.Load(); inMiddleware != nil {
+	if inMiddleware := n.limitScope.WideProxies.Load(); inMiddleware != nil {
 		found = append(found, *inMiddleware...)
 	}
 	if find := n.serverFindings.Load(); find != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/cluster/route"
 	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/config/diff"
+	"github.com/murmurate/murmurate/httpapi/routescope"
 	"github.com/murmurate/murmurate/internal/base/jitter"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/doctor"
@@ -85,6 +86,8 @@ type Node struct {
 	backups backup.Service
 	usage   *usage.Service
 	history *denials.History
+	// limitScope is shared by the one-line limits that count on this node.
+	limitScope *routescope.Scope
 	// serverFindings is nil unless SetServerFindings was called.
 	serverFindings atomic.Pointer[func() []doctor.Finding]
 
@@ -105,6 +108,9 @@ type Node struct {
 	closed     error         // what Close returns, once ended
 	teardown   []release     // run in reverse order
 }
+
+// LimitScope returns what the one-line limits of this node have in common. It is for package httpapi.
+func (n *Node) LimitScope() *routescope.Scope { return n.limitScope }
 
 // Start starts a node and joins the cluster. It returns once the owners of keys are known.
 func Start(ctx context.Context, o Options) (*Node, error) {
@@ -145,6 +151,7 @@ func newNode(o Options) *Node {
 	n := &Node{
 		options: o, clock: cluster.NewClockFrom(o.WallClock), calls: peercall.New(), history: denials.New(),
 		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
+		limitScope: routescope.New(),
 	}
 	n.policies.Store(o.Policies)
 	n.options.Policies = nil // or the first set would stay in memory after SetPolicies

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/cluster/share"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/internal/node/storedcall"
-	"github.com/murmurate/murmurate/transport"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
@@ -37,7 +37,7 @@ func (n *Node) restoreAfterLastRun() error {
 	if store == nil {
 		return nil
 	}
-	malformed, err := n.share.Restore(share.StoreOptions{Store: store, AppendLimit: transport.AppendLimit, ReadLimit: storedcall.ReadLimit})
+	malformed, err := n.share.Restore(share.StoreOptions{Store: store, AppendLimit: limiter.AppendLimit, ReadLimit: storedcall.ReadLimit})
 	if err != nil {
 		return fmt.Errorf("data directory %s: reading the pending usage: %w", n.options.DataDir, err)
 	}

@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"cmp"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -14,7 +15,7 @@ import (
 	"github.com/murmurate/murmurate/policy/routelimit"
 )
 
-// Config configures a [Limiter]. Node, Key, Headers, Log and Warn are required. The options of
+// Config configures a [Limiter]. Node, Key, Responder, Log and Warn are required. The options of
 // package httpapi document the fields.
 type Config struct {
 	Node Checker
@@ -47,10 +48,7 @@ type Config struct {
 	ReportedCosts bool
 	NoEstimate    bool
 
-	// These fields shape the response.
-	Headers *response.HeaderWriter
-	CORS    *response.Origins
-	Denied  http.Handler
+	Responder *response.Responder
 }
 
 // Limiter holds the configuration and state that the handlers of one middleware share. It is safe
@@ -60,8 +58,7 @@ type Limiter struct {
 	acquirer Acquirer // nil if the node does not implement it
 	admitter admitter // likewise
 	settler  Settler  // likewise
-	refusals *response.RefusalWriter
-	disabled bool // by the environment
+	disabled bool     // by the environment
 
 	computedLimits routelimit.Cache      // for the results of Rate
 	leakyBuckets   policy.SetCache[bool] // whether the policies have any
@@ -82,25 +79,15 @@ func New(c Config) *Limiter {
 	m.acquirer, _ = c.Node.(Acquirer)
 	m.admitter, _ = c.Node.(admitter)
 	m.settler, _ = c.Node.(Settler)
-	m.refusals = &response.RefusalWriter{Headers: m.Headers, CORS: m.CORS, Policies: m.policies, Denied: m.Denied, Log: m.Log}
 	return m
 }
 
-// policies returns the node's current policies, never nil. An inline limit has none, so that it
-// does not get the denial of a policy with the same name.
+// policies returns the node's current policies, never nil.
 func (m *Limiter) policies() *policy.Set {
 	if m.Inline {
 		return emptyPolicySet
 	}
-	if set := m.Node.Policies(); set != nil {
-		return set
-	}
-	return emptyPolicySet
+	return cmp.Or(m.Node.Policies(), emptyPolicySet)
 }
 
 var emptyPolicySet = new(policy.Set)
-
-// ReportMisuse responds with 500 because the middleware is misconfigured.
-func (m *Limiter) ReportMisuse(w http.ResponseWriter, r *http.Request, misuse string) {
-	m.refusals.ReportMisuse(w, r, misuse)
-}

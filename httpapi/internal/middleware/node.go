@@ -12,7 +12,7 @@ type Checker interface {
 	Policies() *policy.Set
 }
 
-// Acquirer is a [Checker] that grants leases. See httpapi.Acquirer.
+// Acquirer is a [Checker] that grants leases. *murmurate.Node and *client.Client implement it.
 type Acquirer interface {
 	Acquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error)
 	WaitAcquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error)
@@ -24,12 +24,12 @@ type admitter interface {
 	Admit(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error)
 }
 
-// Settler is a [Checker] that settles receipts. See httpapi.Settler.
+// Settler is a [Checker] that settles receipts. *murmurate.Node and *client.Client implement it.
 type Settler interface {
 	SettleSoon(receipt string, actual int64)
 }
 
-// CostsSettler is a [Settler] of named costs. See httpapi.CostsSettler.
+// CostsSettler is a [Settler] of named costs. *murmurate.Node and *client.Client implement it.
 type CostsSettler interface {
 	Settler
 	SettleCostsSoon(receipt string, actual policy.Costs)

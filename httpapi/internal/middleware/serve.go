@@ -67,7 +67,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		return
 	}
 	if m.Misuse != "" {
-		m.ReportMisuse(w, r, m.Misuse)
+		m.Responder.ReportMisuse(w, r, m.Misuse)
 		return
 	}
 	if m.disabled {
@@ -91,7 +91,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 	if inline.Limit != nil {
 		limit, err := m.limitFor(r, inline.Limit)
 		if err != nil {
-			m.ReportMisuse(w, r, "the function of WithRate returned an invalid "+err.Error())
+			m.Responder.ReportMisuse(w, r, "the function of WithRate returned an invalid "+err.Error())
 			return
 		}
 		limit.ApplyTo(&check)
@@ -101,7 +101,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		check.Cost = m.Cost(r)
 		switch {
 		case check.Cost < 0:
-			m.ReportMisuse(w, r, "the function of WithCost returned a negative cost; 0 is free")
+			m.Responder.ReportMisuse(w, r, "the function of WithCost returned a negative cost; 0 is free")
 			return
 		case check.Cost == 0:
 			serveUnchecked(w, r, next, inline.Passed)
@@ -109,7 +109,7 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		}
 	}
 	if misuse := m.addCosts(&check, r); misuse != "" {
-		m.ReportMisuse(w, r, misuse)
+		m.Responder.ReportMisuse(w, r, misuse)
 		return
 	}
 	var d policy.Decision
@@ -118,16 +118,16 @@ func (m *Limiter) Serve(w http.ResponseWriter, r *http.Request, next http.Handle
 		defer func() { _ = lease.Release(r.Context()) }() // the node retries after a failure
 	}
 	if misuse := state.attributes.AfterReading(w); misuse != "" {
-		m.ReportMisuse(w, r, misuse)
+		m.Responder.ReportMisuse(w, r, misuse)
 		return
 	}
 	if errors.Is(err, policy.ErrInput) {
 		if state.attributes.BodyOverBudget() { // not the client's fault
 			w.Header().Set("Retry-After", "1")
-			m.refusals.Refuse(w, r, response.NewProblem(http.StatusServiceUnavailable, request.ErrBodyBudget.Error()))
+			m.Responder.Refuse(w, r, response.NewProblem(http.StatusServiceUnavailable, request.ErrBodyBudget.Error()))
 			return
 		}
-		m.refusals.RefuseInput(w, r, err)
+		m.Responder.RefuseInput(w, r, err)
 		return
 	}
 	m.warnOfProxies(&state.attributes)
@@ -159,16 +159,19 @@ func (m *Limiter) limitFor(r *http.Request, usual *routelimit.Limit) (*routelimi
 	return m.computedLimits.WithRate(usual, rate)
 }
 
-// Deny answers a request with a denial that was decided elsewhere.
-func (m *Limiter) Deny(w http.ResponseWriter, r *http.Request, d *policy.Decision) {
-	limits := response.MergeLimits(nil, d)
-	if outer, nested := r.Context().Value(decisionKey{}).(*policy.Decision); nested {
-		limits = response.MergeLimits(nil, outer, d)
-	}
-	written := m.Headers.WriteLimits(w.Header(), limits)
-	replaceEnclosing(r.Context(), w.Header(), written)
+// Deny answers a request with a denial that the application has got itself. r may have passed middleware.
+func Deny(responder *response.Responder, w http.ResponseWriter, r *http.Request, d *policy.Decision) {
+	answer, _ := setHeaders(responder, w, r, d)
 	r = r.WithContext(context.WithValue(r.Context(), decisionKey{}, d)) // for the handler of WithDenied
-	m.refusals.Deny(w, r, d, limits)
+	responder.Deny(w, r, &answer)
+}
+
+// setHeaders sets the headers for d and for the decision of enclosing middleware, which it returns if there is one.
+func setHeaders(responder *response.Responder, w http.ResponseWriter, r *http.Request, d *policy.Decision) (_ response.Answer, enclosing *policy.Decision) {
+	enclosing, _ = r.Context().Value(decisionKey{}).(*policy.Decision)
+	answer := responder.SetHeaders(w.Header(), r, response.Decided{Decision: d, Enclosing: enclosing})
+	replaceEnclosing(r.Context(), w.Header(), answer.Written)
+	return answer, enclosing
 }
 
 // enforce sets the rate limit headers and acts on d: it denies the request, or waits for its
@@ -177,39 +180,34 @@ func (m *Limiter) enforce(w http.ResponseWriter, state *requestState, next http.
 	r := state.attributes.Request
 	ctx := &state.context
 	ctx.Context = r.Context()
-	var room [response.UsualLimits]response.Limit
-	var limits []response.Limit
-	if outer, nested := r.Context().Value(decisionKey{}).(*policy.Decision); nested {
-		ctx.decision = combineNested(outer, d)
-		limits = response.MergeLimits(room[:0], outer, d)
+	answer, enclosing := setHeaders(m.Responder, w, r, d)
+	if enclosing != nil {
+		ctx.decision = combineNested(enclosing, d)
 	} else {
 		ctx.decision = *d
-		limits = response.MergeLimits(room[:0], d)
 	}
-	written := m.Headers.WriteLimits(w.Header(), limits)
-	replaceEnclosing(r.Context(), w.Header(), written)
 	state.request = *r.WithContext(m.withReport(ctx))
 	r = &state.request
 	tooLate := sched.PastDeadline(r.Context(), d.Delay)
 	switch {
 	case !d.Allowed:
-		m.refusals.Deny(w, r, d, limits)
+		m.Responder.Deny(w, r, &answer)
 	case (!d.Source.Whole() || m.ReportedCosts) && d.Source != limiter.SourceNone && hasEnded(r.Context()):
 		// A client must not bypass the limit by disconnecting or by setting a short deadline.
 		// Nor does it owe an estimate for work that has not begun.
 		m.refund(d)
-		m.refusals.Refuse(w, r, response.NewProblem(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
+		m.Responder.Refuse(w, r, response.NewProblem(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
 	case !sched.Sleep(r.Context(), d.Delay):
 		m.refund(d)
-		m.Headers.WriteWait(w.Header(), tooLate)
+		m.Responder.Headers.WriteWait(w.Header(), tooLate)
 		response.DiscourageRetry(w.Header(), int64(tooLate.Seconds()))
-		m.refusals.Refuse(w, r, response.NewProblem(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
+		m.Responder.Refuse(w, r, response.NewProblem(http.StatusServiceUnavailable, "the time given to this request ends before its turn comes; send fewer at once"))
 	default:
 		defer finishCopy(state.attributes.Request, r)
-		if len(limits) > 0 && m.CORS.Admit(w.Header(), r.Header) {
+		if answer.Exposed {
 			next = response.KeepExposed(next)
 		}
-		w = state.keeper.watch(w, written)
+		w = state.keeper.watch(w, answer.Written)
 		defer state.keeper.finish()
 		if d.Receipt != "" {
 			m.serveAndSettle(w, r, next, d.Receipt)
