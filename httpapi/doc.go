@@ -27,6 +27,10 @@
 // routes read and reset counters, set [Overrides], and report policies, members, health and
 // metrics.
 //
+// A request first passes serveCaller, which checks its token and its origin, and picks the copy of the
+// API that serves this caller. [API.Routes] lists the routes, each with the action that the caller must be
+// permitted. For a caller with a scope, the handlers reach the node only through a scopedNode.
+//
 // Decoding is strict and case-sensitive. An unknown or repeated field, or a fraction in
 // place of an integer, gets a problem that names the field, and nothing is charged.
 // Decisions are never cacheable.

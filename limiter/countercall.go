@@ -7,11 +7,11 @@ import (
 	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
-// This file puts operations on a plain counter, or a Redis program, into a limiter.Call,
+// This file puts operations on a plain counter, or a Redis program, into a Call,
 // so that they take the same route as any check.
 //
 // Such a call receives its own outcome: each keyspace.CounterOp gets its Result, and a keyspace.Program its
-// Status and Reply. The outcome is valid only if the call returns no error. The call's limiter.Results
+// Status and Reply. The outcome is valid only if the call returns no error. The call's Results
 // are always allowed, and only their Source has a meaning.
 
 // MaxCounterOps is the most operations that one call can have.
@@ -52,7 +52,7 @@ func SetCounterGroup(call *Call, group uint32, buf []Charge) []Charge {
 	return buf
 }
 
-// NewExecute returns the call that runs p on keys with the given limiter.Subject.Lo. It has one result.
+// NewExecute returns the call that runs p on keys with the given Subject.Lo. It has one result.
 func NewExecute(tag uint64, p *keyspace.Program) Call {
 	return Call{Op: Execute, Subject: Subject{Lo: tag}, Program: p, Charges: placeholders[OriginRedis][:1:1]}
 }

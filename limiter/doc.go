@@ -17,7 +17,7 @@
 // Most other names, including [Table] and [Call], belong to the in-memory counter store inside
 // each node, which the rest of this comment describes. Methods and fields that are marked "for the
 // node's own use" or "cannot be used outside this module" are not for applications. They are
-// exported only because other packages of the node need them.
+// exported only because other packages of the node need them, and can change in any release.
 //
 // # How a call is decided
 //

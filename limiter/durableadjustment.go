@@ -1,6 +1,6 @@
 package limiter
 
-// Adjustment is what a limiter.Adjust changes. It is read-only.
+// Adjustment is what a Adjust changes. It is read-only.
 type Adjustment struct {
 	// Units has what to add to each limit of the call. It is negative to subtract.
 	Units []int64

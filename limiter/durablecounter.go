@@ -6,7 +6,7 @@ type DurableCounter struct {
 	Used, End int64
 	// Reports records the thresholds that the period has crossed, in the table's encoding.
 	Reports int64
-	// Group is the counter's limiter.Charge.Group. It is set only for Table.Pin, which has no charge.
+	// Group is the counter's Charge.Group. It is set only for Table.Pin, which has no charge.
 	Group uint32
 }
 

@@ -15,7 +15,7 @@ func BillsPeriods(l limiter.Limit) bool {
 	return l.Durable && l.Billed() && l.Calendar != limiter.Lifetime
 }
 
-// KeepUsage returns the keep_usage of p, or its default. forms is the policy.LimitSummary.Forms of p.
+// KeepUsage returns the keep_usage of p, or its default. forms is the LimitSummary.Forms of p.
 func KeepUsage(p *Policy, forms []limiter.Limit) time.Duration {
 	if p.KeepUsage == 0 && slices.ContainsFunc(forms, BillsPeriods) {
 		return BilledKeepUsage

@@ -36,7 +36,7 @@ type ChargeRecord struct {
 	Own []ChargedCounter
 }
 
-// ChargeKeeper is implemented by the policy.Attributes of middleware.
+// ChargeKeeper is implemented by the Attributes of middleware.
 type ChargeKeeper interface {
 	// Charged returns the request's record, or nil if it keeps none.
 	Charged() *ChargeRecord

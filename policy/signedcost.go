@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// ParseSignedSize is [policy.ParseSize] with an optional sign, as in -1.5k.
+// ParseSignedSize is [ParseSize] with an optional sign, as in -1.5k.
 func ParseSignedSize(text string) (int64, error) { return parseSigned(text, ParseSize) }
 
-// ParseSignedCharge is [policy.ParseCharge] with an optional sign, as in -$5 or $-5. It rounds away from
+// ParseSignedCharge is [ParseCharge] with an optional sign, as in -$5 or $-5. It rounds away from
 // zero, so that subtracting a charge undoes it.
 func ParseSignedCharge(currency, text string) (Amount, error) {
 	return parseSigned(text, func(rest string) (Amount, error) { return ParseCharge(currency, rest) })

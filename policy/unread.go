@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// Unread returns the policy.ErrInput for a policy that a node has not found, but that members whose policies
+// Unread returns the ErrInput for a policy that a node has not found, but that members whose policies
 // it could not read may have. It returns nil if there are no such members.
 func Unread(name string, members []MissingMember) error {
 	if len(members) == 0 {

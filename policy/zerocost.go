@@ -1,12 +1,13 @@
-// Package policy has the rule for a check of 0 units: it reports whether a check of one unit would pass, and
-// charges nothing. Its decision has no cost and no delay.
-//
-// A policy.Request cannot say that by itself, because a Cost of 0 means the policy's cost.
 package policy
 
 import (
 	"context"
 )
+
+// This file has the rule for a check of 0 units: it reports whether a check of one unit would pass, and
+// charges nothing. Its decision has no cost and no delay.
+//
+// A Request cannot say that by itself, because a Cost of 0 means the policy's cost.
 
 // DecideUnits has decide answer r at a cost of units, which may be 0.
 func DecideUnits(ctx context.Context, decide func(context.Context, Request) (Decision, error), r Request, units int64) (Decision, error) {

@@ -1,5 +1,7 @@
 // Package ring assigns partitions of the key space to cluster members.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // [Build] turns a set of member IDs into an immutable [Ring]. The same IDs give the same owners on
 // every node, regardless of earlier membership. [Partition] maps a key's hash to one of
 // [Partitions] partitions, and [Ring.Owner] looks up that partition's owner in an array.

@@ -16,7 +16,7 @@ import (
 	"github.com/murmurate/murmurate/observe/tracing"
 )
 
-// This file connects package server to its optional listeners, so that it need not
+// This file connects the server to its optional listeners, so that it need not
 // link them.
 //
 // Packages server/redis and server/envoy [RegisterListener] themselves when they are imported, as

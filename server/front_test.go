@@ -63,7 +63,7 @@ func TestHotRoutesTakeTheFastPath(t *testing.T) {
 	}
 }
 
-// The tests of package fastserve compare the protocol in depth. This one compares real nodes.
+// The tests of package httploop compare the protocol in depth. This one compares real nodes.
 func TestListenerAnswersAsTheHandlerDoes(t *testing.T) {
 	t.Parallel()
 	const (

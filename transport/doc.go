@@ -1,5 +1,7 @@
 // Package transport carries calls between nodes, as multiplexed and pipelined frames on one TCP
-// connection per peer. It is low-level: applications use murmurate.Start, which sets it up.
+// connection per peer.
+//
+// Applications do not need this package, and its names can change in any release.
 //
 // [Client.Do] encodes a call in the caller's goroutine and queues it. The session's writer sends
 // it at once if it is idle; calls that arrive during a write share the next frame. The [Server]

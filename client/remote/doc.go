@@ -1,5 +1,7 @@
 // Package remote sends HTTP requests to one of several equivalent servers.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // A [Pool] has an endpoint for each IP address of each URL. [Pool.Do] picks the healthy
 // endpoint with the fewest requests in flight. It moves on to another only if the request is
 // idempotent, no byte of it was written, or the server refused it without executing it.

@@ -1,6 +1,8 @@
 // Package clock chooses the time by which a cluster's windows begin and end, the window time.
 // A [Machine] is a step function: it reads no clock, does no I/O and starts no goroutine.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // Each answer between nodes carries a [Stamp], from which the receiver estimates the sender's clocks
 // as in Cristian's algorithm. A newcomer sends a peer no heartbeat before it has an answer, so it has
 // the cluster's time before it is admitted.

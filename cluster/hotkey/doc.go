@@ -1,6 +1,8 @@
 // Package hotkey lets a node decide frequent checks of a key without asking its owner, and
 // without exceeding the limit. It has three mechanisms:
 //
+// Applications do not need this package, and its names can change in any release.
+//
 //   - A denial is cached until its wait ends, for at most a second. It answers calls of the
 //     same or a higher cost (denial.go).
 //   - A node that uses a token bucket often borrows enough tokens for 20 ms, and returns the

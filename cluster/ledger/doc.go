@@ -1,6 +1,8 @@
 // Package ledger keeps the durable counts of a node: it decides their calls, and stores and
 // replicates the outcome. docs/internals/ledger.md explains the design and why it is exact.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // The durable state of a partition is a [Book] of entries: counters, open receipts, call IDs and
 // tickets. A check enters at [Machine.Decide], which has the counter table decide it, and collects
 // the entries that change in one [Record]. The record goes to the owner's disk and to each replica,

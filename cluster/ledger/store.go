@@ -24,7 +24,7 @@ type Store interface {
 	SaveState(key string, parts map[string][]byte) error
 }
 
-// Directory is the [Store] in a node's data directory. Package journal implements it.
+// Directory is the [Store] in a node's data directory. Package store implements it.
 type Directory interface {
 	Store
 	// Syncs returns the number of writes so far.

@@ -1,6 +1,8 @@
 // Package membership tracks which nodes are in the cluster.
 //
-// [Start] joins memberlist gossip through the seeds. When a member appears, restarts
+// Applications do not need this package, and its names can change in any release.
+//
+// [Start] joins memberlist gossip through the seeds, which a [Resolver] looks up. When a member appears, restarts
 // or leaves, the [Membership] merges that into the placement (the announced
 // owners), opens or closes the session to it, and publishes a new [cluster.View].
 // It also detects name conflicts, evicts members that stay unreachable, and reports

@@ -1,5 +1,7 @@
 // Package overrides replicates the overrides that are set at run time.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // [Overrides.Set] stores a record, applies it, and appends it to a change log. Peers
 // read the log with [Overrides.Since] and apply it with [Overrides.Merge]. Every node
 // holds the whole map, and for each subject the highest version wins. Package replica

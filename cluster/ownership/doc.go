@@ -1,6 +1,8 @@
 // Package ownership decides which node may count each partition of the keys.
 // docs/internals/ownership.md describes the protocol and argues its safety.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // A [Machine] is one node's part of the protocol. It performs no I/O, reads no
 // clock and starts no goroutine. A driver feeds it events from one goroutine and
 // carries out each [Output]. Checks never enter the machine: they read an

@@ -2,6 +2,8 @@
 // with time, peers and messages, and carries out what that asks for on the counter
 // tables, the network and the disk. docs/internals/ownership.md describes the protocol.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // A check enters at [Owner.Do]. While the node has an ownership lease and no member is down, Do
 // only compares the time with one atomic value and calls the table. Otherwise the published
 // authority says whether to decide, redirect or refuse (authorize.go). Within 50 ms the change

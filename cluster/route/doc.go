@@ -1,5 +1,7 @@
 // Package route sends each call to the node that holds its counters.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // # One check
 //
 // A check with one policy is one call to [Router.Do], which takes up to five steps:

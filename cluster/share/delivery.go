@@ -11,7 +11,7 @@ import (
 // it has admitted from its share.
 //
 // A [Source] keeps each call until an owner has answered it, and numbers it with [Numbers], so that the
-// owner applies it once. [Deliver] decides when the sources send. A node has three: package fallback for
+// owner applies it once. [Deliver] decides when the sources send. A node has three: [Share] for
 // ordinary limits, package durableshare for durable ones, and package intent for interrupted requests.
 
 const (

@@ -1,9 +1,11 @@
 // Package share decides calls from a local share of each limit while the counters
 // are unreachable, and reconciles that usage afterwards.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // [Share.Do] charges this node's share and records the charge as pending usage.
 // [Share.Pass] later sends pending usage to the keys' owners, in numbered batches,
-// for package reconcile. A call that gets no answer is sent again under the same number, and
+// when [Deliver] asks. A call that gets no answer is sent again under the same number, and
 // the owner's table charges it once; see [limiter.ForReconcile]. If this node has the
 // counters itself, the ownership code calls [Share.Apply] before it decides the next call.
 //

@@ -20,7 +20,7 @@ const module = "github.com/murmurate/murmurate"
 
 // libraries are the folders of the packages that can have promised names.
 var libraries = []string{
-	".", "client", "cluster", "config", "httpapi", "httpapi/jwtclaims", "journal", "limiter", "observe", "policy",
+	".", "client", "cluster", "config", "httpapi", "httpapi/jwtclaims", "limiter", "observe", "policy",
 	"ring", "server", "server/envoy", "server/redis", "testcluster", "transport",
 }
 

@@ -1,5 +1,7 @@
 // Package diff compares two configurations.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // `murmurate config diff` reads a file into an [Outline] and sends that to a node, which calls
 // [Compare] with the outline of what it runs. A reload calls Compare too, and logs the result.
 // Some losses of counts are certain. Others are only possible, because they depend on what clients send.

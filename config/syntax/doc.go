@@ -1,6 +1,8 @@
 // Package syntax parses YAML, JSON and TOML into one tree that keeps line
 // numbers.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // [Parse] decodes the text, picks the format and runs that format's library.
 // It resolves YAML aliases and merges, so the caller sees only maps, lists and
 // scalars. Scalars stay text, because only the caller knows their types. The

@@ -12,11 +12,10 @@ import (
 )
 
 // This file finds the address of a request's client, and turns it into a rate limit key.
-// It implements httpapi.ClientAddress, which documents the rules.
 //
 // [ClientAddress.Of] starts with the peer of the connection. If that is a trusted proxy, it reads the
 // forwarding header from the right, up to the first address that is not trusted. [ClientAddress.Identify]
-// then reduces the address to its network, which is the [KeyOfAddress].
+// then reduces the address to its network, which is the key.
 //
 // The result is only as reliable as the list of trusted proxies, which by default is loopback.
 // [ClientAddress.Doubt] notices a proxy that is missing from the list, [LoopbackWatch] one that does not

@@ -1,4 +1,8 @@
-// Package request presents an HTTP request to policies, as policy.Attributes.
+// Package request presents an HTTP request to policies, as policy.Attributes. A [ClientAddress] finds
+// the client's address behind trusted proxies.
+//
+// Applications use some of these types under their names in package httpapi. The other names can change
+// in any release.
 //
 // Middleware wraps its request in [Attributes], and [Key.Spellings] builds the key for policies
 // that have none. The node then asks for the parts that its policies use. The address, the query,

@@ -17,7 +17,7 @@ import (
 // the application from overwriting that. For a refused one, [Origins.Refuse] grants access to the
 // response, and may approve a preflight.
 //
-// The package never grants access to a response of the application.
+// They never grant access to a response of the application.
 
 // Header names, and the bounds of their values.
 const (

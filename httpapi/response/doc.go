@@ -1,4 +1,10 @@
-// Package response writes the rate limit headers and the Retry-After of a response.
+// Package response writes what a client sees of a decision: the rate limit headers, Retry-After, the
+// CORS headers, and the body of a denial or of another [Problem].
+//
+// Applications use some of these types under their names in package httpapi. The other names can change
+// in any release.
+//
+// [Responder.SetHeaders] is the one step from a decision to headers, and [Responder.Deny] sends a denial.
 //
 // [MergeLimits] reduces a request's decisions to one [Limit] for each enforced limit.
 // [HeaderWriter.WriteLimits] computes a pace for each, which is how many units the client may spend over

@@ -1,5 +1,7 @@
 // Package routescope names the counters of Go middleware that is given a rate but no name.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // A name must differ between routes, and be the same in every instance of a program. A [Scope]
 // belongs to one node or client. Each call of httpapi.Limit adds a [Limit] to it, and each handler
 // that the limit wraps is a [Mount]. The route is known only when a request arrives, and

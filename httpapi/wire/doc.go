@@ -1,8 +1,10 @@
 // Package wire is the binary protocol between package client and a node's HTTP API.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // The JSON API rounds times to milliseconds, omits what the middleware needs for its headers,
 // and cannot carry bytes that are not UTF-8. This protocol carries requests and decisions
-// exactly. It is private to the module.
+// exactly. The package also has the formats of usage lists (usagequery.go).
 //
 // A client posts a batch of calls to /v1/check/batch with the content type [MediaType]. The
 // [Answer] has one [Reply] for each [Call]. Both are length-prefixed, so a malformed call

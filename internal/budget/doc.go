@@ -1,4 +1,5 @@
-// Package budget bounds the memory that the clients of all listeners take together.
+// Package budget bounds the memory and the connections that the clients of all listeners take together.
+// A [ConnLimiter] caps the connections.
 //
 // A [Budget] has three parts, so that no kind of use can crowd out another:
 //

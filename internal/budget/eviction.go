@@ -12,7 +12,7 @@ import (
 // This file chooses the client that gives way when a node runs out of something that
 // clients hold.
 //
-// Package connlimit has a [evictionSet] for the file descriptors of each kind of listener, and package budget
+// A [ConnLimiter] has an [evictionSet] for the file descriptors of its listeners. A [Budget] has
 // one for the memory of connections and one for that of transfers. They call [evictionSet.Touch] when a
 // client is active, and [evictionSet.Victim] when there is no room. Each has its own ranking, and decides
 // whether a new client waits or is refused.

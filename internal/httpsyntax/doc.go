@@ -1,5 +1,6 @@
 // Package httpsyntax reads the parts of an HTTP request that limits depend on: the URL,
-// cookies, credentials, body fields and the origin.
+// cookies, credentials, body fields and the origin. It also reads the wait in a response (retryafter.go),
+// and builds header values and JSON (append.go).
 //
 // It is as tolerant as common servers are. net/http drops cookies and parameters with unusual
 // characters, but other servers accept them, and a limiter must tell such values apart.

@@ -6,7 +6,7 @@ import "errors"
 //
 // The limiter must read a request as the application does, and must know when it cannot. An
 // implementation of policy.Attributes helps with that by implementing the interfaces of this
-// package. All of them are optional.
+// file. All of them are optional.
 
 // MaxOtherPaths bounds [Paths.Others].
 const MaxOtherPaths = 8

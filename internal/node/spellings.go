@@ -32,7 +32,7 @@ func (n *Node) startSpellings() error {
 	return nil
 }
 
-// exchangeNotes implements membership.Options.Notes. The note of package spellings follows that of the key layout.
+// exchangeNotes implements membership.Options.Notes. The note of the spellings follows that of the key layout.
 func (n *Node) exchangeNotes(others map[string]string) string {
 	for _, note := range others {
 		if len(note) > decide.LayoutNoteBytes {

@@ -4,6 +4,8 @@
 // work is undone or decided from a share. With it, the excess waits in a [Queue], where the deadline
 // between nodes has not begun.
 //
+// A [Meter] measures how busy the node is, and [Judge] decides what becomes of a late check (judge.go).
+//
 // # One check
 //
 // The engine describes a check, or a group of checks, as a [Demand]. That may wait for two things:

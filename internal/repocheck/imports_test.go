@@ -292,3 +292,29 @@ func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
 		}
 	}
 }
+
+// Users can import more than we promise, so each such package must tell them.
+func TestPackagesWithoutPromisedNamesSaySo(t *testing.T) {
+	t.Parallel()
+	promised := "\n" + string(testkit.Value(os.ReadFile("compat/api/names.txt")))
+	comments := make(map[string]string)
+	for _, file := range goFiles(t, ".") {
+		dir := path.Dir(filepath.ToSlash(file))
+		parsed := testkit.Value(parser.ParseFile(token.NewFileSet(), file, nil, parser.PackageClauseOnly|parser.ParseComments))
+		// The promised names of health are those of its aliases.
+		isPromised := strings.Contains(promised, "\n"+parsed.Name.Name+".") || dir == "health"
+		isInternal := slices.Contains(strings.Split(dir, "/"), "internal")
+		isLibrary := parsed.Name.Name != "main" && !within(dir, "integration", "server/accesstest")
+		if isLibrary && !isInternal && !isPromised {
+			comments[dir] += strings.Join(strings.Fields(parsed.Doc.Text()), " ")
+		}
+	}
+	if len(comments) == 0 {
+		t.Fatal("found no such package")
+	}
+	for dir, comment := range comments {
+		if !strings.Contains(comment, "can change in any release") {
+			t.Errorf("the comment of %s does not say that its names can change in any release", dir)
+		}
+	}
+}

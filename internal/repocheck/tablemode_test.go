@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// mayCallNewTable has the patterns of the files that may create a table without package nodetable.
+// mayCallNewTable has the patterns of the files that may create a table without limiter.NewNodeTable.
 var mayCallNewTable = []string{
 	"limiter/nodetable.go",
 
@@ -44,7 +44,7 @@ func TestTablesAreCreatedAsInANode(t *testing.T) {
 
 		source, err := os.ReadFile(file)
 		if bytes.Contains(source, call) {
-			t.Errorf("%s calls limiter.NewTable: use nodetable.New, or give the reason in mayCallNewTable", file)
+			t.Errorf("%s calls limiter.NewTable: use limiter.NewNodeTable, or give the reason in mayCallNewTable", file)
 		}
 		return err
 	})

@@ -17,7 +17,7 @@ import (
 // [OpenDir] opens the journal. [Dir.Restore] loads the durable counters, [Dir.RestoreMembers]
 // returns the members of the last run, and [Dir.CheckIdentity] refuses a directory that
 // was written with another identity key. [Dir.LastCluster] returns the settings and
-// addresses of the node's cluster. Package journal defines the file format.
+// addresses of the node's cluster. The [Journal] defines the file format.
 //
 // [Dir.Close] saves the counters that are not durable in a second file, the snapshot, and
 // [Dir.LoadSnapshot] loads it at the next start. In case of a crash, [Dir.KeepCheckpoint] saves

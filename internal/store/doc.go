@@ -1,5 +1,7 @@
-// Package store stores the state of a node that must survive a restart. It is low-level:
-// applications use murmurate.Start, which opens a journal if it is given a data directory.
+// Package store keeps the state of a node that must survive a restart. A node opens its data directory
+// as a [Dir] (datadir.go), which has a [Journal] and the snapshot of the other counters.
+//
+// # The journal
 //
 // [Open] locks a data directory for this process. A caller gets the records of its [Bucket],
 // reads them once with [Records.All], and then writes changes with [Records.Put], which returns

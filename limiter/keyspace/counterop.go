@@ -8,8 +8,6 @@ package keyspace
 // limiter.Call, where the table runs [CounterOp.Apply] on the stored [CounterState] under one lock. A node that
 // cannot reach the owner runs them on a [LocalCounter] copy instead, and later sends the owner one
 // [OpMerge] operation with what it has counted.
-//
-// The package reads no clock and starts no goroutine.
 
 // OpKind says what an [CounterOp] does. The numbers travel between nodes: the list is only appended to.
 type OpKind uint8

@@ -1,4 +1,7 @@
-// Package keyspace defines the values of the Redis listener, and the programs that change them.
+// Package keyspace defines the values of the Redis and Envoy listeners, and what changes them: a [CounterOp]
+// for a plain counter (counterop.go), and a program for any other value.
+//
+// Applications do not need this package, and its names can change in any release.
 //
 // A [Program] is a script or a sequence of commands on keys that have one owner. It travels to
 // that owner in a limiter.Call. The table loads the keys' values, a [Runner] computes new ones and a

@@ -1,6 +1,8 @@
 // Package dashboard keeps the last hour of a cluster's decisions, and serves the pages that
 // show it below /ui/.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // # Pages
 //
 // The pages are ES modules in static/, embedded as they are: there is no build step. They

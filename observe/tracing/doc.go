@@ -1,6 +1,8 @@
 // Package tracing sends an OpenTelemetry span for each request to the HTTP API, and for each
 // call from Envoy.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // [Tracer.Handler] or [Tracer.StartRPC] starts the span, as a child of the caller's traceparent
 // if there is one. [Record], [RecordBatch] and [RecordListener] add the decision. The SDK queues
 // finished spans, drops them when its queue is full, and exports them in the background over

@@ -1,7 +1,9 @@
 // Package denial compiles and renders the response that a policy configures for
 // its denials: a body, its content type, and headers.
 //
-// Package policy calls [Compile] to validate a policy. Package refusal compiles
+// Applications do not need this package, and its names can change in any release.
+//
+// Package policy calls [Compile] to validate a policy. Package httpapi/response compiles
 // it once more for each set of policies, and renders it with the [Values] of a
 // denied request.
 //

@@ -1,5 +1,7 @@
 // Package routelimit builds the limit behind middleware that is given only a rate, such as "5/min".
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // The Go middleware, POST /v1/admit and POST /v1/check use it, so programs in any language share a counter
 // when they give the same name, period and key. The count is not part of a counter's identity:
 // changing it keeps what has been used.

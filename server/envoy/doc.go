@@ -4,8 +4,8 @@
 //
 // A server then answers ShouldRateLimit on grpc.listen, with the tokens and certificates of its
 // HTTP API, and adds /json and /healthcheck to that API. The rules come from grpc.domains_dir or
-// grpc.xds. The package is separate so that other programs do not link gRPC. None of its exports is
-// promised to stay.
+// grpc.xds. The package is separate so that other programs do not link gRPC. Its names can change in
+// any release.
 //
 // # One call
 //

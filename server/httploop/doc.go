@@ -1,5 +1,7 @@
 // Package httploop serves an [net/http.Handler] faster than net/http does, with the same answers.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // A [Server] owns each connection and looks at one request at a time. If the request is
 // ordinary and its route is hot, fasthttp parses it, and the handler gets a Request and a
 // ResponseWriter that the connection reuses. For any other request, the server lends the

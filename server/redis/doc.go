@@ -5,7 +5,7 @@
 //
 // A server then answers Redis clients on redis.listen, with the tokens and certificates of its
 // HTTP API; it speaks RESP2 and RESP3. The package is separate so that other programs do not link the
-// protocol. None of its exports is promised to stay.
+// protocol. Its names can change in any release.
 //
 // # One command
 //

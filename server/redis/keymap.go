@@ -13,7 +13,7 @@ import (
 //
 // The high half of a subject comes from the whole key. The low half chooses the owner, and comes
 // from the key's hash tag, as in Redis Cluster. Release 0.2 took both halves from the whole key;
-// package keylayout says when its counters are moved.
+// decide.KeyLayout says when its counters are moved.
 
 // Databases is how many databases SELECT chooses from.
 const Databases = 16

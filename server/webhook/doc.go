@@ -1,6 +1,8 @@
 // Package webhook posts threshold events to a URL, as the Standard Webhooks specification
 // describes (https://www.standardwebhooks.com).
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // A [Router] has a [Sender] for the shared webhook, and one for each policy that has its own. Senders
 // share no queue, throttle or file, so a receiver that is down delays and displaces only its own events.
 //

@@ -3,6 +3,7 @@ package harness
 import (
 	_ "embed"
 	"encoding/json"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -22,7 +23,7 @@ var (
 // in the repository, such as "cmd/murmurate". An empty commit means the working tree.
 //
 // "go build -overlay" replaces the two places where Go's runtime reads the clocks, and the system call
-// of package suspend. All other code is unchanged, but is compiled again. That takes minutes, unless Go's
+// of uptime.Suspended. All other code is unchanged, but is compiled again. That takes minutes, unless Go's
 // build cache has the result. Go refuses the overlay for a toolchain that it has downloaded into the module cache.
 func BuildWithClocks(t *testing.T, dir, commit string) string {
 	t.Helper()
@@ -58,8 +59,13 @@ func (o overlay) changeRuntime() {
 // changeReportedSleep replaces the file that asks the operating system how long it has slept.
 func (o overlay) changeReportedSleep(source string) {
 	o.t.Helper()
-	path := filepath.Join(source, "internal", "base", "suspend", "total_linux.go")
-	o.put(testkit.Value(filepath.Abs(path)), reportedSleep)
+	path := filepath.Join(source, "internal", "base", "uptime", "suspended_linux.go")
+	text := reportedSleep
+	if _, err := os.Stat(path); err != nil { // release 0.7 has the function in a package of its own
+		path = filepath.Join(source, "internal", "base", "suspend", "total_linux.go")
+		text = strings.NewReplacer("package uptime", "package suspend", "Suspended", "Total").Replace(text)
+	}
+	o.put(testkit.Value(filepath.Abs(path)), text)
 }
 
 // edit replaces a text that must occur exactly once in a file.

@@ -3,7 +3,7 @@
 //
 // [Limiter.Serve] builds a check from the request's key, attributes and cost. It has the node
 // decide the check, with a lease if a concurrency limit applies, and sets the rate limit headers.
-// Package refusal answers a denied request. An admitted one waits for any delay, and reaches the
+// A response.Responder answers a denied request. An admitted one waits for any delay, and reaches the
 // handler with the decision in its context. When the handler returns, Serve settles the real cost
 // and releases the lease.
 //

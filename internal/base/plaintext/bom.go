@@ -1,5 +1,3 @@
-// Package plaintext decodes text that may begin with a byte order mark, as editors and shells on Windows
-// write it.
 package plaintext
 
 import (

@@ -1,4 +1,3 @@
-// Package plaintext cleans up the keys that people copy from a log, a ticket or a spreadsheet.
 package plaintext
 
 import (

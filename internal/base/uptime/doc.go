@@ -7,4 +7,6 @@
 // Suppose that a node stops at noon, and its clock says 20:00 when it starts again. A deadline of 15:00 has
 // passed once the node has run for three more hours. One of next year, after a start in the year after,
 // is believed only when no clock has contradicted that for as long as the caller chooses.
+//
+// [Suspended] says for how long the machine has slept.
 package uptime

@@ -9,7 +9,7 @@ import (
 
 // Decision is what a listener decided about one key.
 type Decision struct {
-	// Label takes the place of a policy's name. It is from package listenerlabel.
+	// Label takes the place of a policy's name. See policy.IsListenerLabel.
 	Label string
 	// Limit names the limit that denied, and is required for a denial. Like Label, it is kept
 	// and becomes a metric label, so it must not come from the request.

@@ -13,7 +13,7 @@ import (
 )
 
 // A policy counts all spellings of a key under one; see policy.Set.CountedKey. Release 0.7 counts each by itself.
-// This file finds the counts of other spellings when a key is used, and transfer.go moves them. Package spellings
+// This file finds the counts of other spellings when a key is used, and transfer.go moves them. [Spellings]
 // says when there can be any.
 
 // SetAddressBits sets the prefix lengths for an address that a check gives as its key.

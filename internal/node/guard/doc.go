@@ -1,5 +1,5 @@
 // Package guard keeps a node from running a configuration that would give a new counter to a durable
-// limit that is in use. Package configdiff makes the comparison, and this one gathers the facts for it.
+// limit that is in use. Package config/diff makes the comparison, and this one gathers the facts for it.
 //
 // Before a start, a reload or SetPolicies takes effect, [Guard.Review] compares the proposal with the
 // deployment that the node has recorded. If the durable counters differ, it also compares it with the

@@ -1,3 +1,3 @@
 // Package clustertest has the fake peer, views and calls that the unit tests of the
-// cluster's internal packages share.
+// cluster's packages share.
 package clustertest

@@ -10,7 +10,7 @@ import (
 // Upstream reads YAML with yaml.v2, which does not tell lines. This file gives the nodes of
 // yaml.v3 the meaning that they have in v2.
 //
-// The tree of package configfile cannot serve here. It drops the quotes and tags that decide a
+// The tree of package config/syntax cannot serve here. It drops the quotes and tags that decide a
 // scalar's type in v2, gives merges the precedence of the YAML specification, and rejects files
 // that upstream accepts: those with custom tags, several documents or more aliases.
 

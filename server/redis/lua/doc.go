@@ -1,5 +1,7 @@
 // Package lua runs Lua scripts as Redis does.
 //
+// Applications do not need this package, and its names can change in any release.
+//
 // gopher-lua parses and compiles a script, and runs its control flow, variables and calls. Its
 // operators, tables and libraries differ from those of Lua 5.1 and can use unbounded time and
 // memory, so [Compile] first rewrites each operator as a call to a function of this package.

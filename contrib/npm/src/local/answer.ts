@@ -1,4 +1,4 @@
-// Answers as a node with the default settings does. See httpapi/response and httpapi/response.
+// Answers as a node with the default settings does. See httpapi/response.
 import type { Decision } from '../types.js';
 import type { Verdict } from '../verdict.js';
 

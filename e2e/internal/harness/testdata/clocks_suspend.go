@@ -1,6 +1,6 @@
 // The harness builds this file in place of internal/base/uptime/suspended_linux.go; see clocksbuild_linux.go.
 
-package suspend
+package uptime
 
 import (
 	"os"
@@ -30,5 +30,5 @@ func mapMachine(path string) *machineOffsets {
 	return (*machineOffsets)(unsafe.Pointer(&memory[0]))
 }
 
-// Total returns how long the test has let the machine sleep.
-func Total() time.Duration { return time.Duration(machine.slept.Load()) }
+// Suspended returns how long the test has let the machine sleep.
+func Suspended() time.Duration { return time.Duration(machine.slept.Load()) }
