@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -14,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
@@ -142,11 +142,15 @@ func askHealthOverGRPC(c net.Conn, _ int) error {
 }
 
 func pingOverRedis(c net.Conn, _ int) error {
-	const keepDeadline = -2 // go-redis then leaves the deadline of c alone
-	client := redis.NewClient(&redis.Options{
-		Dialer:      func(context.Context, string, string) (net.Conn, error) { return c, nil },
-		ReadTimeout: keepDeadline, WriteTimeout: keepDeadline, MaxRetries: -1,
-	})
-	defer client.Close()
-	return client.Ping(context.Background()).Err()
+	if _, err := io.WriteString(c, "*1\r\n$4\r\nPING\r\n"); err != nil {
+		return err
+	}
+	reply, err := bufio.NewReader(c).ReadString('\n')
+	if err != nil {
+		return err
+	}
+	if reply != "+PONG\r\n" {
+		return fmt.Errorf("PING got %q", reply)
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package budget_test
+package httploop_test
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package peercall_test
+package node_test
 
 import (
 	"context"

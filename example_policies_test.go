@@ -1,16 +1,68 @@
-package policy_test
+package murmurate_test
 
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
+// A limit is a plain value, which a node enforces for each key.
+func ExampleNode_Take_perKey() {
+	ctx := context.Background()
+	node, err := murmurate.Start(ctx, murmurate.Options{Alone: true})
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = node.Close(ctx) }()
+
+	limit := limiter.PerHour(6).WithBurst(2) // two at once, and then one every ten minutes
+	for range 3 {
+		d, err := node.Take(ctx, "alice", limit)
+		if err != nil {
+			panic(err)
+		}
+		// These are fields of the limiter.Result in the decision.
+		fmt.Println(d.Allowed, d.Remaining, d.RetryAfter.Round(time.Minute), d.Source)
+	}
+	// Output:
+	// true 1 0s owner
+	// true 0 0s owner
+	// false 0 10m0s owner
+}
+
+// A token bucket refills all the time. A sliding log never admits more than its count in any period.
+func ExampleNode_Take_algorithms() {
+	ctx := context.Background()
+	node, err := murmurate.Start(ctx, murmurate.Options{Alone: true})
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = node.Close(ctx) }()
+
+	bucket := limiter.PerHour(2)
+	strict := bucket.WithAlgorithm(limiter.SlidingLog)
+	for _, limit := range []limiter.Limit{bucket, strict} {
+		for range 3 {
+			d, err := node.Take(ctx, "alice", limit)
+			if err != nil {
+				panic(err)
+			}
+			if !d.Allowed {
+				fmt.Println(limit.Algorithm, "admits the third call in", d.RetryAfter.Round(time.Minute))
+			}
+		}
+	}
+	// Output:
+	// token_bucket admits the third call in 30m0s
+	// sliding_log admits the third call in 1h0m0s
+}
+
 // A check names a policy and a key. It is charged to all limits of the policy, or to none.
-func Example() {
+func ExampleNode_Check_policy() {
 	set, err := policy.NewSet(policy.Policy{
 		Name: "export",
 		Limits: []limiter.Limit{
@@ -48,7 +100,7 @@ func Example() {
 }
 
 // A policy can select HTTP requests and build their keys. Another spelling of a path does not evade it.
-func ExampleMatch() {
+func ExampleNode_Check_match() {
 	set, err := policy.NewSet(policy.Policy{
 		Name:   "reports",
 		Match:  policy.Match{Method: []string{"POST"}, Path: "/{tenant}/reports"},
@@ -82,7 +134,7 @@ func ExampleMatch() {
 }
 
 // Prices turn the tokens of a call into money.
-func ExamplePrices() {
+func ExampleNode_Check_prices() {
 	spec := policy.LimitSpec{Algorithm: "quota", Rate: "20/month", Unit: "usd", Durable: new(false)} // or give the node a DataDir
 	budget, err := spec.Limit()
 	if err != nil {

@@ -1,4 +1,4 @@
-package decide_test
+package node_test
 
 import (
 	"context"
