@@ -65,7 +65,7 @@ linters:
       - path: ^httpapi/limitwarnings\.go$ # a request's text is only in attributes, which slog quotes
         linters: [gosec]
         text: G706
-      - path: ^limiter/limitertest/
+      - path: ^limiter/(limitertest/|keyspace/run\.go$)
         linters: [forbidigo]
 formatters:
   enable:

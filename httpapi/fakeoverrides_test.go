@@ -115,8 +115,10 @@ func (f *fakeOverrides) RemoveTargetOverride(t policy.Target) (bool, error) {
 }
 
 func (n *fakeNode) PeekTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
-	d, err := n.Check(ctx, t.Request())
-	return policy.Counters{Decision: d}, err
+	peek := t.Request()
+	peek.Peek = true
+	d, err := n.Check(ctx, peek)
+	return policy.Counters{Decision: d, Tier: t.Tier}, err
 }
 
 func (n *fakeNode) ResetTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/httpapi/request"
@@ -132,7 +133,7 @@ func Join(keys ...Key) Key {
 	if misuse := firstMisuse("Join", keys); misuse != "" {
 		return request.InvalidKey(misuse)
 	}
-	return request.JoinedKey(keys)
+	return request.JoinedKey(slices.Clone(keys))
 }
 
 // FirstOf keys requests by the first of keys that they have, such as an API key or else the
@@ -142,7 +143,7 @@ func FirstOf(keys ...Key) Key {
 	if misuse := firstMisuse("FirstOf", keys); misuse != "" {
 		return request.InvalidKey(misuse)
 	}
-	return request.FirstKey(keys)
+	return request.FirstKey(slices.Clone(keys))
 }
 
 // firstMisuse describes the first invalid one of keys, or returns "". maker is the name of the

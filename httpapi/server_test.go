@@ -20,6 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testkit.RaiseParallelism() // several tests wait for a connection to close
+	testkit.TuneForClusters()  // on a busy disk, a sync can outlast the deadline of a durable check
 	testkit.Main(m)
 }
 

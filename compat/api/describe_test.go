@@ -3,11 +3,15 @@ package api
 import (
 	"fmt"
 	"go/types"
+	"slices"
 	"strings"
 )
 
 // aliasPrefix begins the description of a further name of a type.
 const aliasPrefix = "type = "
+
+// nodeInterfaces take a node, or a type that embeds one. Programs do not implement them, so they may gain methods.
+var nodeInterfaces = []string{"httpapi.Node", "httpapi.Overrides"}
 
 // describer spells types without the names of parameters, and without the packages that declare them.
 type describer struct {
@@ -63,6 +67,10 @@ func (d *describer) typeName(name string, object types.Object) string {
 	}
 
 	underlying := object.Type().Underlying()
+	if slices.Contains(nodeInterfaces, name) {
+		node := types.NewPointer(d.objects["murmurate.Node"].Type())
+		return fmt.Sprint("type interface, implemented by *murmurate.Node: ", types.AssignableTo(node, underlying))
+	}
 	if _, isStruct := underlying.(*types.Struct); isStruct {
 		return "type struct" // it may gain fields, so each has a line of its own
 	}
