@@ -10,16 +10,10 @@ jobs:
       fail-fast: false
       matrix:
         language: [python, nodejs]
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-go@v6
-        with: {go-version-file: go.mod}
-      - uses: actions/setup-python@v6
-        if: matrix.language == 'python'
-        with: {python-version: 3.x}
-      - uses: actions/setup-node@v6
-        if: matrix.language == 'nodejs'
-        with: {node-version-file: contrib/npm/package.json}
-      - run: .ci/latest ${{ matrix.language }}
+    uses: ./.github/workflows/debian.yml
+    with:
+      # Debian's interpreters are too old for the latest frameworks, so this takes conda-forge's.
+      command: |
+        micromamba create -q -y -p /opt/latest -c conda-forge ${{ matrix.language }}
+        PATH=/opt/latest/bin:$PATH .ci/latest ${{ matrix.language }}
+      minutes: 45

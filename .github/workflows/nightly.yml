@@ -53,13 +53,9 @@ jobs:
           - e2e/long/run usage
           - e2e/long/run windows
           - e2e/long/run years
-    runs-on: ubuntu-latest
-    timeout-minutes: 360
-    steps:
-      - uses: actions/checkout@v6
-        with: {fetch-depth: 0} # some tests build the last release
-      - uses: actions/setup-go@v6
-        with: {go-version-file: go.mod}
-      - uses: mamba-org/setup-micromamba@v3 # for the test programs that Ubuntu lacks
-      # Root installs packages and creates network namespaces.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/scheduled ${{ matrix.command }}
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: .ci/scheduled ${{ matrix.command }}
+      minutes: 360
+      # Go's programs do not start under the Wine of Debian 12.
+      release: ${{ matrix.command == 'e2e/long/run windows' && 'trixie' || 'bookworm' }}
