@@ -74,18 +74,23 @@ func (g *group) adopts(m *Message) bool {
 
 	// Two primary chains have met.
 	beat, _ := m.Body.(Heartbeat)
+	working := beat.Health.is(HasLease)
+	settled := g.now >= g.quorumChanged+g.timing.DeadAfter
+	if !working && !settled && g.hasLeftAfter(theirs.Version) {
+		// A chain that has shrunk to one node can lose to a chain that its earlier epochs beat. Nodes that
+		// went back to such an epoch at once would pass it on, and go round the two chains without end.
+		// They do go back in the end, because the nodes that are still in that epoch may need them.
+		return false
+	}
 	if adopt, decided := g.chooseByDisks(m, beat.Health); decided {
 		return adopt
 	}
 
-	// A working cluster never gives way to one that may be dead.
-	working := beat.Health.is(HasLease)
-
-	// A new chain cannot work until its founding voters have adopted it.
+	// A working cluster never gives way to one that may be dead. But a chain may need this node's vote in
+	// order to work: it is new, or this node has crashed before it could save that it had joined.
 	me := theirs.Member(g.self.ID)
-	foundingVoter := me.votes() && me.Since == firstEpoch
-	invited := foundingVoter && !g.hasLeft(theirs.Chain) && (mine.Epoch == firstEpoch || !g.hasQuorum)
-	lostQuorumLongAgo := !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter
+	invited := me.votes() && !g.hasLeft(theirs.Chain) && (mine.Epoch == firstEpoch || !g.hasQuorum)
+	lostQuorumLongAgo := !g.hasQuorum && settled
 
 	switch {
 	case mine.Chain.Follows(theirs.Chain):
@@ -95,11 +100,21 @@ func (g *group) adopts(m *Message) bool {
 		// They took this node's chain for dead. If it still has a quorum, they must give way.
 		return (invited && !g.hasQuorum) || (working && lostQuorumLongAgo)
 	case theirs.outranks(mine):
-		return working || invited || mine.Lone()
+		// If two nodes have succeeded a chain at once, the voters can cross over and forget their votes in
+		// both successors. They must gather in one, which can then be succeeded in turn.
+		gathers := mine.Chain.isSiblingOf(theirs.Chain) && lostQuorumLongAgo && g.deserted()
+		return working || invited || mine.Lone() || gathers
 	default:
 		// This node's chain has precedence, unless it has stopped working.
 		return working && !theirs.Lone() && lostQuorumLongAgo
 	}
+}
+
+// deserted reports whether so many voters abstain or are in other chains that the rest are no quorum.
+// A voter that is out of reach may still have its vote.
+func (g *group) deserted() bool {
+	mayVote := func(m *Member) bool { return g.reachesVoter(m) || g.missing(m.ID) }
+	return !g.config.quorum(mayVote)
 }
 
 // Lone reports whether c has one member apart from guests, like that of a node that found no seed.
@@ -127,6 +142,11 @@ func (m *Machine) abandon(v Version) {
 
 func (m *Machine) hasLeft(c Chain) bool {
 	return slices.ContainsFunc(m.abandoned, func(v Version) bool { return v.Chain == c })
+}
+
+// hasLeftAfter reports whether this node has left the chain of v in a later epoch.
+func (m *Machine) hasLeftAfter(v Version) bool {
+	return slices.ContainsFunc(m.abandoned, func(left Version) bool { return left.Chain == v.Chain && left.Epoch > v.Epoch })
 }
 
 // abstains reports whether this node has returned to a chain that still lists it

@@ -174,8 +174,7 @@ func (c *Config) prevailsByDisks(working bool, other *Config) bool {
 
 	// The chain that c has succeeded may still list disks that count in c now. So may another
 	// successor of that chain, which a stalled node has started late.
-	isSibling := c.Chain.Rank == other.Chain.Rank && c.Chain.Founded == other.Chain.Founded
-	mayBeStale := c.Chain.Follows(other.Chain) || isSibling
+	mayBeStale := c.Chain.Follows(other.Chain) || c.Chain.isSiblingOf(other.Chain)
 	countsInOther := func(m *Member) bool {
 		hasMoved := mayBeStale && c.Member(m.ID).votes()
 		return m.votes() && !m.Diskless() && !hasMoved

@@ -76,6 +76,9 @@ func (l Chain) Follows(o Chain) bool {
 	return l.Rank == o.Rank && steps > 0 && steps <= maxSteps
 }
 
+// isSiblingOf reports whether l and o, which differ, were started in place of the same chain.
+func (l Chain) isSiblingOf(o Chain) bool { return l.Rank == o.Rank && l.Founded == o.Founded }
+
 func anyPeer(*peer) bool { return true }
 
 // missing reports whether a node is unreachable.

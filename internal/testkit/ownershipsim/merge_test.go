@@ -97,3 +97,35 @@ func TestALoneNodeWithAWrongClockGivesWay(t *testing.T) {
 		}
 	}
 }
+
+// n1 has not saved that it has joined the forced chain of n2, which then has no quorum without n1.
+func TestAVoterThatForgotItsAdmissionJoinsAgain(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 5, withDisks)
+	joiner, founder := hosts[0], hosts[1]
+	w.Split(joiner)
+	exitAll(hosts[2:])
+	w.Run(3 * time.Second)
+	if err := founder.Evict("n5", true); err != nil {
+		t.Fatal(err)
+	}
+	w.Run(time.Second)
+
+	joiner.node.savesFail = true
+	w.Heal()
+	awaitStatus(w, joiner, ownership.Active)
+	joiner.Kill(true)
+	w.Run(time.Second)
+	wantNoLease(t, founder)
+	if joiner.state.Config.Chain == w.latest.Chain {
+		t.Fatal("n1 has saved the forced chain")
+	}
+
+	joiner.Restart()
+	w.Await(time.Second, func() error {
+		if n := founder.node; !n.authority.HasLease(ownership.Primary, n.clock()) {
+			return errors.New("n2 has no lease")
+		}
+		return nil
+	})
+}
