@@ -30,7 +30,7 @@ func newOracle(partitions int) oracle {
 		configs:  [2]map[ownership.Version]*ownership.Config{{}, {}},
 		admitted: make([]counters, partitions), confirmed: make([]counters, partitions), recharged: make([]counters, partitions),
 		asked:  make([]counters, partitions),
-		quotas: quotas{counted: make([]int64, partitions)},
+		quotas: quotas{counted: make([]confirmedCount, partitions)},
 	}
 }
 
@@ -47,6 +47,17 @@ func (w *World) checkStep(n *node) {
 		if n.owns(ownership.Primary, partition) || n.owns(ownership.Provisional, partition) {
 			w.checkOneOwner(n, partition)
 		}
+	}
+}
+
+// noteMove checks that the nodes do not keep changing chains. Each change sends heartbeats to all, so
+// such a run would slow down until it never reached a deadline.
+func (w *World) noteMove(n *node, to ownership.Chain) {
+	const maxMoves = 100
+	w.trace("%s moves to chain %v", n.Name, to)
+	n.moves++
+	if n.moves > maxMoves {
+		w.fail("%s keeps changing chains", n.Name)
 	}
 }
 

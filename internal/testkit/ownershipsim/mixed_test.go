@@ -13,9 +13,7 @@ func TestRandomMixedClusters(t *testing.T) {
 
 func TestRandomClustersWithMirrors(t *testing.T) {
 	t.Parallel()
-	// A later seed meets a known exception: a new disk among instances outranks a lone daemon.
-	const passingSeeds = 900
-	playMixed(t, testkit.Pick(t, 10, min(*seeds, passingSeeds)), true)
+	playMixed(t, testkit.Pick(t, 10, *seeds), true)
 }
 
 func playMixed(t *testing.T, count uint64, guests bool) {
@@ -50,11 +48,32 @@ func TestMixedSeedsThatFailed(t *testing.T) {
 		"a disk discards a stray that only instances have merged": {18267},
 		"a successor leaves out disks that were about to join":    {18897},
 		"an instance has spent the escrow of another chain":       {25596},
+		"a forced chain needs a voter that has forgotten it":      {16562},
+		"the voters have crossed between two successors":          {41944},
+		"nodes go round two chains":                               {45729},
 	} {
 		for _, seed := range seeds {
 			if err := Mixed(seed, false, tracer()).Err(); err != nil {
 				t.Errorf("%s: seed %d: %v", fault, seed, err)
 			}
 		}
+	}
+}
+
+// A daemon restarts alone, and joins an instance and a new disk, which decides before it has the daemon's counts.
+func TestANewDiskCountsApartOnlyUntilTheMerge(t *testing.T) {
+	t.Parallel()
+	w := Mixed(953, true, tracer())
+	if w.excused == 0 {
+		t.Error("no call met the exception")
+	}
+
+	excused := w.excused
+	wantQuotasKept(t, w)
+	if w.excused != excused {
+		t.Error("a call met the exception after the merge")
+	}
+	if err := w.Err(); err != nil {
+		t.Error(err)
 	}
 }

@@ -30,6 +30,7 @@ type node struct {
 	// ready is set once the process has been a voter. Only then is it sent calls.
 	ready bool
 	sent  int // messages to other nodes
+	moves int // from one primary chain to another
 	// unsent holds, by partition, the available writes that wait for a flush.
 	unsent []*write
 	// changedApart has, by partition, the counters that have changed in a scope that is apart.
