@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/overload"
 )
 
 func TestGatewayTimeoutAllocatesNothing(t *testing.T) {
@@ -16,6 +18,7 @@ func TestGatewayTimeoutAllocatesNothing(t *testing.T) {
 			t.Fatal("refused:", err)
 		}
 		ctx.Deadline()
+		overload.UrgencyOf(ctx)
 	})
 	if allocations > 0 || ctx.started != nil {
 		t.Errorf("%v allocations; timer started: %v", allocations, ctx.started != nil)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/overload"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A
@@ -39,13 +38,20 @@ func (c *lazyTimeout) Done() <-chan struct{} { return c.start().Done() }
 func (c *lazyTimeout) Err() error            { return c.start().Err() }
 
 func (c *lazyTimeout) Value(key any) any {
-	if key == (limiter.OwnDeadline{}) && c.ownExtra > 0 {
-		return c.deadline.Add(c.ownExtra)
-	}
-	if key == (overload.PriorityKey{}) {
-		return c.priority
+	if key == (overload.UrgencyKey{}) {
+		return c
 	}
 	return c.start().Value(key)
+}
+
+// Urgency implements [overload.UrgencySource]. It does not start the timer.
+func (c *lazyTimeout) Urgency() overload.Urgency {
+	u := overload.UrgencyOf(c.parent)
+	u.Priority = c.priority
+	if c.ownExtra > 0 {
+		u.OwnDeadline = c.deadline.Add(c.ownExtra)
+	}
+	return u
 }
 
 // start returns the real context, and creates it on first use.

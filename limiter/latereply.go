@@ -19,10 +19,6 @@ func PeerPatience(deadline time.Duration) time.Duration {
 	return min(cmp.Or(deadline, timing.Deadline), timing.Deadline)
 }
 
-// OwnDeadline is a context key. Its value, a time.Time, replaces the context's deadline while a
-// node waits for its own disk or standby, for a key that it owns.
-type OwnDeadline struct{}
-
 // ErrPeerSilent is the Cause when the peer stops answering before the deadline. The caller can
 // wait for the reply, or try the member that replaces the peer.
 var ErrPeerSilent = errors.New("the peer has stopped answering")

@@ -22,8 +22,8 @@ func (r *Router) TimeForCall(ctx context.Context) time.Duration {
 
 // withinCallersTimeout shortens a call's time so that a remote caller gets the answer before it gives up.
 func withinCallersTimeout(ctx context.Context, d time.Duration) time.Duration {
-	if timeout, stated := ctx.Value(overload.CallerTimeout{}).(time.Duration); stated {
-		return min(d, timeout/3) // the queue may have taken half, and the answer needs time too
+	if u := overload.UrgencyOf(ctx); u.HasCallerTimeout {
+		return min(d, u.CallerTimeout/3) // the queue may have taken half, and the answer needs time too
 	}
 	return d
 }
@@ -47,7 +47,7 @@ func withinContext(ctx context.Context, t time.Time) time.Time {
 
 // Priority returns what matters most to a caller, if its call is late.
 func (r *Router) Priority(ctx context.Context) overload.Priority {
-	priority := overload.PriorityOf(ctx)
+	priority := overload.UrgencyOf(ctx).Priority
 	if r.fixedDeadline {
 		return max(priority, overload.Prompt)
 	}
@@ -87,12 +87,12 @@ func kindOf(call *limiter.Call) overload.Kind {
 	}
 }
 
-// localDeadline is like callDeadline for a call that waits for this node's disk or standby. A
-// limiter.OwnDeadline in ctx replaces the deadline of ctx.
+// localDeadline is like callDeadline for a call that waits for this node's disk or standby. An
+// [overload.Urgency.OwnDeadline] replaces the deadline of ctx.
 func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Time {
 	now := r.clock.Now().Mono
-	end, replaced := ctx.Value(limiter.OwnDeadline{}).(time.Time)
-	if !replaced {
+	end := overload.UrgencyOf(ctx).OwnDeadline
+	if end.IsZero() {
 		return r.callDeadline(ctx, deadline, now)
 	}
 	deadline = r.callDeadline(context.WithoutCancel(ctx), deadline, now)

@@ -55,7 +55,7 @@ func TestWaitForASlowOwner(t *testing.T) {
 				ctx, cancel := context.WithTimeout(overload.WithPriority(t.Context(), row.priority), cmp.Or(row.contextLasts, never))
 				defer cancel()
 				if row.timeout != 0 {
-					ctx = context.WithValue(ctx, overload.CallerTimeout{}, row.timeout)
+					ctx = overload.WithCallerTimeout(ctx, row.timeout)
 				}
 
 				began := time.Now()

@@ -177,7 +177,7 @@ func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
 		for _, replaced := range []bool{false, true} {
 			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Millisecond)
 			if replaced {
-				ctx = context.WithValue(ctx, limiter.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
+				ctx = context.WithValue(ctx, overload.UrgencyKey{}, overload.Urgency{OwnDeadline: time.Now().Add(50 * time.Millisecond)})
 			}
 			if err := f.router.Do(ctx, call, results); (err == nil) != replaced {
 				t.Errorf("with a later deadline for the disk: %t; got %v", replaced, err)

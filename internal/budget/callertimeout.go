@@ -43,9 +43,8 @@ type DelayedBody interface {
 	Waited() time.Duration
 }
 
-// CallerContext returns the context of r with values for [overload.CallerTimeout], [overload.AssumedTimeout]
-// and [overload.AlreadyWaited]. It is valid until the handler returns. It does not allocate, and
-// looks at the headers only if a check has to wait.
+// CallerContext returns the context of r, with an [overload.Urgency] that says how long its caller waits.
+// It is valid until the handler returns. It does not allocate, and looks at the headers only if a check may have to wait.
 func CallerContext(r *http.Request) context.Context { return requestContext{r} }
 
 // requestContext must hold only a pointer, so that it fits in an interface value.
@@ -56,20 +55,24 @@ func (c requestContext) Done() <-chan struct{}       { return c.request.Context(
 func (c requestContext) Err() error                  { return c.request.Context().Err() }
 
 func (c requestContext) Value(key any) any {
-	r := c.request
-	switch key.(type) {
-	case overload.AlreadyWaited:
-		if body, ok := r.Body.(DelayedBody); ok {
-			return body.Waited()
-		}
-	case overload.CallerTimeout:
-		if timeout, stated := StatedTimeout(r); stated {
-			return timeout
-		}
-	case overload.AssumedTimeout:
-		if !IsBulk(r) {
-			return assumed
-		}
+	if key == (overload.UrgencyKey{}) {
+		return c
 	}
-	return r.Context().Value(key)
+	return c.request.Context().Value(key)
+}
+
+// Urgency implements [overload.UrgencySource].
+func (c requestContext) Urgency() overload.Urgency {
+	r := c.request
+	u := overload.UrgencyOf(r.Context())
+	if timeout, stated := StatedTimeout(r); stated {
+		u.CallerTimeout = timeout
+		u.HasCallerTimeout = true
+	} else if !IsBulk(r) {
+		u.AssumedTimeout = assumed
+	}
+	if body, ok := r.Body.(DelayedBody); ok {
+		u.AlreadyWaited = body.Waited()
+	}
+	return u
 }

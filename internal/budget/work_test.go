@@ -20,13 +20,13 @@ func TestBulkBatchesWaitUndecodedAndLast(t *testing.T) {
 	bubble(t, func(t *testing.T, b *Budget) {
 		var decoded atomic.Int64
 		// post returns how long the handler is told that it has waited. The handler takes 200 ms.
-		post := func(size int, timeout string) (waited any, err error) {
+		post := func(size int, timeout string) (waited time.Duration, err error) {
 			r := httptest.NewRequest(http.MethodPost, "/v1/check/batch", strings.NewReader(strings.Repeat(" ", size)))
 			r.Header.Set(wire.TimeoutHeader, timeout)
 			b.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if _, err = io.ReadAll(r.Body); err == nil {
 					decoded.Add(1)
-					waited = CallerContext(r).Value(overload.AlreadyWaited{})
+					waited = overload.UrgencyOf(CallerContext(r)).AlreadyWaited
 					time.Sleep(200 * time.Millisecond)
 				}
 			}), "").ServeHTTP(httptest.NewRecorder(), r)

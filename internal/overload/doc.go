@@ -18,7 +18,8 @@
 //     same nodes form a lane, and no lane can fill the window (lane.go).
 //
 // In both places, policies are served in rotation (fair.go). A check that has waited too long gets
-// [ErrOverloaded], unless it has only waited for an owner that answers nothing (wait.go).
+// [ErrOverloaded], unless it has only waited for an owner that answers nothing (wait.go). How long that is
+// depends on its [Urgency].
 //
 // # What is not promised
 //

@@ -164,7 +164,7 @@ func TestTheWaitForABusyOwnerIsBounded(t *testing.T) {
 		wantOutcome(ctx, t, q, d, ErrOverloaded, 10*time.Millisecond)
 	})
 	run("a remote caller", func(t *testing.T, q *Queue) {
-		ctx := context.WithValue(t.Context(), CallerTimeout{}, time.Second)
+		ctx := WithCallerTimeout(t.Context(), time.Second)
 		wantOutcome(ctx, t, q, d, ErrOverloaded, 500*time.Millisecond)
 	})
 	run("a caller that leaves", func(t *testing.T, q *Queue) {
@@ -182,7 +182,7 @@ func TestASilentOwnerIsNoOverload(t *testing.T) {
 		q := newQueue()
 		d := callsTo(1, 1)
 		stuck := fill(q, d)
-		remote := context.WithValue(t.Context(), CallerTimeout{}, time.Second)
+		remote := WithCallerTimeout(t.Context(), time.Second)
 		wantOutcome(t.Context(), t, q, d, ErrSilent, deadline)
 		wantOutcome(remote, t, q, d, ErrSilent, deadline)
 

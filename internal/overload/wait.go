@@ -1,7 +1,6 @@
 package overload
 
 import (
-	"cmp"
 	"container/list"
 	"context"
 	"errors"
@@ -25,18 +24,6 @@ var ErrOverloaded = errors.New("the node is overloaded: retry later, or give the
 // nothing in that time. It should be treated as if it had been sent, and had got no answer either.
 var ErrSilent = errors.New("the owner has answered no check in time")
 
-// CallerTimeout is a context key. Its value, a time.Duration, says after how long a remote caller stops
-// waiting. Unlike the context's deadline, it bounds only the waits that an overload adds.
-type CallerTimeout struct{}
-
-// AssumedTimeout is like [CallerTimeout] for a caller that has not stated one. It bounds only the wait in
-// the queue.
-type AssumedTimeout struct{}
-
-// AlreadyWaited is a context key. Its value, a time.Duration, is how long the request has waited elsewhere
-// in this node. That counts as time in the queue.
-type AlreadyWaited struct{}
-
 // Patience is how long one request may wait, in all of its calls of [Queue.Wait] together. The zero value
 // allows MaxWait, but at most half of the caller's time, so that the check still has time to run.
 type Patience struct {
@@ -58,12 +45,12 @@ func (p *Patience) limits(ctx context.Context, d *Demand, now time.Time, deadlin
 		forBusy -= rand.N(forBusy / 3) //nolint:gosec // it is no secret
 	}
 	forSilent := deadline
-	if timeout, known := cmp.Or(ctx.Value(CallerTimeout{}), ctx.Value(AssumedTimeout{})).(time.Duration); known {
+	urgency := UrgencyOf(ctx)
+	if timeout, known := urgency.timeoutInQueue(); known {
 		forBusy = min(forBusy, timeout/2)
 		forSilent = min(forSilent, timeout)
 	}
-	elsewhere, _ := ctx.Value(AlreadyWaited{}).(time.Duration)
-	forBusy -= p.spent + elsewhere
+	forBusy -= p.spent + urgency.AlreadyWaited
 
 	end := p.Deadline
 	if end.IsZero() {

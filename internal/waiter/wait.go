@@ -151,7 +151,7 @@ func (w *waiter) callContext(ctx context.Context) (call context.Context, done fu
 
 // detached returns ctx without its end, for the call of a caller that has only so much time left.
 func detached(ctx context.Context, left time.Duration) context.Context {
-	return context.WithValue(context.WithoutCancel(ctx), overload.CallerTimeout{}, max(left, 0))
+	return overload.WithCallerTimeout(context.WithoutCancel(ctx), max(left, 0))
 }
 
 // queueAndCheck checks whenever the queue lets it, until the request is admitted or retrying cannot help.

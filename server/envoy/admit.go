@@ -61,7 +61,7 @@ func (s *Server) handle(_ any, ctx context.Context, decode func(any) error, _ gr
 	defer s.openCalls.Add(-1)
 	if int64(s.openCalls.Add(1))*streamBytes > s.budget.TransferLimit()/2 {
 		// If more calls waited, the budget would close their connections, and Envoy would let them all pass.
-		ctx = context.WithValue(ctx, overload.CallerTimeout{}, time.Duration(0))
+		ctx = overload.WithCallerTimeout(ctx, 0)
 	}
 	if len(m.data) > budget.Small {
 		hold := s.budget.Hold(nil) // it never awaits the client
