@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/httpapi/response"
 	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -87,7 +86,7 @@ func (a *API) recordDecision(w *recorder, c *admitCall) {
 		d.Policy = policy.InlineName // a policy of the same name must not supply its custom denial
 	}
 
-	answer := a.responder.SetHeaders(w.header, r, response.Decided{Decision: &d})
+	answer := a.responder.SetHeaders(w.header, r, &d, nil, nil)
 	if !d.Allowed {
 		a.responder.Deny(w, r, &answer)
 	}

@@ -81,7 +81,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		refuseInputForGateway(w, r, err, mapping)
 		return
 	}
-	answer := a.responder.SetHeaders(w.Header(), r, response.Decided{Decision: &d, ViaGateway: original})
+	answer := a.responder.SetHeaders(w.Header(), r, &d, nil, original)
 	if d.Allowed {
 		admitForGateway(w, &d)
 	} else {

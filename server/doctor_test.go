@@ -54,6 +54,11 @@ func TestDoctorAcceptsTheProductionPage(t *testing.T) {
 		}
 		last = startWith(t, o)
 	}
+	defer func() {
+		if t.Failed() {
+			t.Logf("it finds %+v", last.node.Doctor(t.Context()).Findings)
+		}
+	}()
 	testkit.Eventually(t, "the doctor finds nothing", func() bool { return doctorChecks(t, last) == "" })
 }
 

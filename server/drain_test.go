@@ -167,10 +167,13 @@ func TestStopTakesInWhoIsQueued(t *testing.T) {
 	if err := f.stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for i, conn := range conns {
+	// All clients ask before any answer is read. Otherwise a busy machine keeps the last silent until it times out.
+	for _, conn := range conns {
 		if _, err := conn.Write([]byte("GET / HTTP/1.1\r\nHost: node\r\n\r\n")); err != nil {
 			t.Fatal(err)
 		}
+	}
+	for i, conn := range conns {
 		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
 			t.Fatalf("connection %d: %v", i, err)

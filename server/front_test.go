@@ -57,7 +57,7 @@ func TestHotRoutesTakeTheFastPath(t *testing.T) {
 		"/v1/acquire": true, "/v1/renew": true, "/v1/release": true, "/v1/settle": true,
 		"/readyz": false, "/v1/restore": false, "/gateways": false, "/debug/pprof/profile": false,
 	} {
-		if _, writer := exchange(t, c, rawPost(path, body, "")); strings.Contains(writer, "fastserve") != want {
+		if _, writer := exchange(t, c, rawPost(path, body, "")); strings.Contains(writer, "httploop") != want {
 			t.Errorf("%s was given a %s", path, writer)
 		}
 	}

@@ -83,7 +83,8 @@ func TestReadingOneKeyDoesNotCopyAllOverrides(t *testing.T) { //nolint:parallelt
 	}
 }
 
-// heldWriter is a ResponseWriter that notes how much the transfers have during its first write.
+// heldWriter is a ResponseWriter that notes how much the transfers have while each page is written.
+// A CSV file has several pages if the machine is so busy that the time for one ends.
 type heldWriter struct {
 	*httptest.ResponseRecorder
 	server *Server
@@ -91,8 +92,9 @@ type heldWriter struct {
 }
 
 func (w *heldWriter) Write(p []byte) (int, error) {
-	if w.Body.Len() == 0 {
-		w.held = w.server.front.budget.Usage()[1].Bytes
+	startsPage := w.Body.Len() == 0 || w.Header().Get("Content-Disposition") == "attachment; filename=usage-p0.csv"
+	if startsPage {
+		w.held += w.server.front.budget.Usage()[1].Bytes
 	}
 	return w.ResponseRecorder.Write(p)
 }

@@ -124,7 +124,7 @@ func TestTracingOffAddsNoWrapper(t *testing.T) {
 
 func TestOnlyServerLinksOpenTelemetry(t *testing.T) {
 	t.Parallel()
-	for packages, forbidden := range map[string]string{"../../.. ../../../httpapi ../../../config": "opentelemetry|grpc", ".": "grpc"} {
+	for packages, forbidden := range map[string]string{".. ../httpapi ../config": "opentelemetry|grpc", ".": "grpc"} {
 		testkit.DependOnRepository(t)
 		linked, err := exec.Command("go", append([]string{"list", "-deps"}, strings.Fields(packages)...)...).Output()
 		if found := regexp.MustCompile(".*(" + forbidden + ").*").Find(linked); err != nil || found != nil {

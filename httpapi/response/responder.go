@@ -28,15 +28,6 @@ type Responder struct {
 	invalidLogged logsample.Sampler[struct{}]
 }
 
-// Decided is a request with its decision.
-type Decided struct {
-	Decision *policy.Decision
-	// Enclosing is the decision of middleware further out, whose limits the headers also show. It may be nil.
-	Enclosing *policy.Decision
-	// ViaGateway is the client's request, if a gateway asks about it. Otherwise it is nil.
-	ViaGateway RequestLine
-}
-
 // Answer is what remains to be done once [Responder.SetHeaders] has returned.
 type Answer struct {
 	// Written has the rate limit headers that were set.
@@ -54,29 +45,32 @@ type Answer struct {
 // SetHeaders sets in h all the headers that follow from a decision about r: those of the rate limits,
 // those of CORS, and for a denial Retry-After and the policy's own. The caller then passes an admitted
 // request on, and a denied one to [Responder.Deny].
-func (f *Responder) SetHeaders(h http.Header, r *http.Request, c Decided) Answer {
+//
+// enclosing is the decision of middleware further out, whose limits the headers also show. viaGateway is
+// the client's request if r is a gateway's question about it. Both are usually nil.
+func (f *Responder) SetHeaders(h http.Header, r *http.Request, d, enclosing *policy.Decision, viaGateway RequestLine) Answer {
 	var room [UsualLimits]Limit
 	var limits []Limit
-	if c.Enclosing != nil {
-		limits = MergeLimits(room[:0], c.Enclosing, c.Decision)
+	if enclosing != nil {
+		limits = MergeLimits(room[:0], enclosing, d)
 	} else {
-		limits = MergeLimits(room[:0], c.Decision)
+		limits = MergeLimits(room[:0], d)
 	}
 	answer := Answer{Written: f.Headers.WriteLimits(h, limits)}
-	if c.Decision.Allowed {
+	if d.Allowed {
 		answer.Exposed = len(limits) > 0 && f.CORS.Admit(h, r.Header)
 		return answer
 	}
 
-	line := c.ViaGateway
+	line := viaGateway
 	if line == nil {
 		line = ownLine{r}
 	}
 	approved := f.CORS.Refuse(h, line.Method(), r.Header)
 	// A gateway would take 204 for an admission. It gets the denial, and changes the status itself.
-	answer.approvedPreflight = approved && c.ViaGateway == nil
+	answer.approvedPreflight = approved && viaGateway == nil
 	if !answer.approvedPreflight {
-		answer.Refusal = f.prepare(h, r, line, c.Decision, limits)
+		answer.Refusal = f.prepare(h, r, line, d, limits)
 	}
 	return answer
 }

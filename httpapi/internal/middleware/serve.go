@@ -169,7 +169,7 @@ func Deny(responder *response.Responder, w http.ResponseWriter, r *http.Request,
 // setHeaders sets the headers for d and for the decision of enclosing middleware, which it returns if there is one.
 func setHeaders(responder *response.Responder, w http.ResponseWriter, r *http.Request, d *policy.Decision) (_ response.Answer, enclosing *policy.Decision) {
 	enclosing, _ = r.Context().Value(decisionKey{}).(*policy.Decision)
-	answer := responder.SetHeaders(w.Header(), r, response.Decided{Decision: d, Enclosing: enclosing})
+	answer := responder.SetHeaders(w.Header(), r, d, enclosing, nil)
 	replaceEnclosing(r.Context(), w.Header(), answer.Written)
 	return answer, enclosing
 }

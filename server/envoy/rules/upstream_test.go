@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const upstreamFiles = "../../../../../shared/data/envoy"
+const upstreamFiles = "../../../../shared/data/envoy"
 
 func loadUpstream(t *testing.T, o Options, names ...string) error {
 	t.Helper()

@@ -1,4 +1,4 @@
-package node_test
+package decide_test
 
 import (
 	"context"
