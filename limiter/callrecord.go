@@ -103,7 +103,7 @@ func (t *Table) ReceiptRecords(now Instant, call *Call) (records []WindowCount) 
 			// A charge cannot be refunded after its window has ended.
 			open := &s.receipts.open[counter][at]
 			refundableUntil := now.Wall + open.until - now.Mono
-			windowEnd := open.position.b
+			windowEnd := windowStateOf(open.position).end
 			w := Window{Used: min(open.cost, maxSpent), End: min(refundableUntil, windowEnd)}
 			records = append(records, WindowCount{ID: id, Window: w})
 		} else if settled {

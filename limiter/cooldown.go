@@ -9,30 +9,39 @@ const MaxCooldown = MaxPeriod
 // same slotKey as its counter, so both lookups probe the same group.
 const cooldownBit Algorithm = 1 << 7
 
-// The state of a cooldown is:
+// cooldownState is the state of a cooldown or a pause.
 //
-//	a  its start, as Instant.Mono
-//	b  the longest duration that any call gave it while it was active
-//	c  the shortfall: the units that the first denied call lacked, at most maxShortfall,
-//	   plus oneOffense for each earlier offense that an [Escalation] remembers
-//
-// Each call applies its own duration, but no call revives a cooldown after b, so results do
+// Each call applies its own duration, but no call revives a cooldown after longest, so results do
 // not depend on when the slot is swept. A cooldown ends early once its shortfall has been
 // refunded.
+type cooldownState struct {
+	began   int64         // Instant.Mono
+	longest time.Duration // the longest duration that any call gave it while it was active
+	// tally is the shortfall, which is the units that the first denied call lacked, at most maxShortfall,
+	// plus oneOffense for each earlier offense that an [Escalation] remembers.
+	tally int64
+}
 
 const (
 	maxShortfall = 1<<16 - 1
 	oneOffense   = maxShortfall + 1
 )
 
-// cooldownEnd returns the Instant.Mono at which the cooldown or pause with the state s ends.
-func (s state) cooldownEnd() int64 { return s.a + s.b }
+// cooldownStateOf interprets s as the state of a cooldown or a pause.
+func cooldownStateOf(s state) cooldownState {
+	return cooldownState{began: s.a, longest: time.Duration(s.b), tally: s.c}
+}
 
-// offenses returns the number of earlier offenses that the cooldown with the state s remembers.
-func (s state) offenses() int64 { return s.c / oneOffense }
+func (c cooldownState) state() state { return state{a: c.began, b: int64(c.longest), c: c.tally} }
 
-// shortfall returns how many units must be refunded to end the cooldown with the state s.
-func (s state) shortfall() int64 { return s.c % oneOffense }
+// end returns the Instant.Mono at which c ends.
+func (c cooldownState) end() int64 { return c.began + int64(c.longest) }
+
+// offenses returns the number of earlier offenses that c remembers.
+func (c cooldownState) offenses() int64 { return c.tally / oneOffense }
+
+// shortfall returns how many units must be refunded to end c.
+func (c cooldownState) shortfall() int64 { return c.tally % oneOffense }
 
 // cooldownLeft returns the time left in c's cooldown, or 0 if none is active. It extends
 // the stored duration if c's is longer.
@@ -43,17 +52,17 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 	}
 
 	e := s.slots.at(i)
-	began := e.state.a
-	longest := time.Duration(e.state.b)
-	age := time.Duration(now.Mono - began)
-	length := c.cooldownAfter(e.state.offenses())
-	if age >= longest || age >= length {
+	cooldown := cooldownStateOf(e.state)
+	age := time.Duration(now.Mono - cooldown.began)
+	length := c.cooldownAfter(cooldown.offenses())
+	if age >= cooldown.longest || age >= length {
 		return 0
 	}
 
-	if length > longest && !c.CooldownOnly {
-		e.state.b = int64(length)
-		e.expires = expiry(began, length+c.forgetAfter())
+	if length > cooldown.longest && !c.CooldownOnly {
+		cooldown.longest = length
+		e.state = cooldown.state()
+		e.expires = expiry(cooldown.began, length+c.forgetAfter())
 		s.markDirty(e)
 	}
 	return length - age
@@ -168,15 +177,17 @@ func (s *shard) startCooldown(now Instant, call *Call, c *Charge, r *Result) {
 
 	// A denial during the cooldown only restarts it. The offenses and the shortfall stay those of
 	// the first denial.
+	cooldown := cooldownStateOf(e.state)
 	newOffense := !r.Cooling
 	if newOffense {
 		shortfall := min(c.Cost-r.Remaining, maxShortfall)
-		e.state.c = c.offensesAt(now, e.state)*oneOffense + shortfall
+		cooldown.tally = c.offensesAt(now, cooldown)*oneOffense + shortfall
 	}
 
-	length := c.cooldownAfter(e.state.offenses())
-	e.state.a = now.Mono
-	e.state.b = int64(length)
+	length := c.cooldownAfter(cooldown.offenses())
+	cooldown.began = now.Mono
+	cooldown.longest = length
+	e.state = cooldown.state()
 	e.expires = expiry(now.Mono, length+c.forgetAfter())
 
 	if newOffense {
@@ -213,20 +224,23 @@ func (s *shard) relieveCooldown(subject Subject, c *Charge, units int64) {
 	}
 
 	e := s.slots.at(i)
-	age := s.clock.Mono - e.state.a
-	if age >= e.state.b { // it has ended, and its offense stands
+	cooldown := cooldownStateOf(e.state)
+	age := time.Duration(s.clock.Mono - cooldown.began)
+	if age >= cooldown.longest { // it has ended, and its offense stands
 		return
 	}
 
 	s.markDirty(e)
 	switch {
-	case units < e.state.shortfall():
-		e.state.c -= units
-	case e.state.offenses() > 0:
+	case units < cooldown.shortfall():
+		cooldown.tally -= units
+		e.state = cooldown.state()
+	case cooldown.offenses() > 0:
 		// End the cooldown now, but keep the slot for the earlier offenses. offensesAt counts an ended
 		// cooldown as one more, so subtract one here.
-		e.state.b = age
-		e.state.c -= oneOffense
+		cooldown.longest = age
+		cooldown.tally -= oneOffense
+		e.state = cooldown.state()
 	default:
 		s.remove(i)
 	}

@@ -3,6 +3,7 @@ package limiter
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
@@ -172,7 +173,9 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	}
 
 	if a&cooldownBit != 0 {
-		e.state.c = int64(uint16(extras)) // the shortfall; the offenses are in an annex
+		cooldown := cooldownStateOf(e.state)
+		cooldown.tally = int64(uint16(extras)) // the shortfall; the offenses are in an annex
+		e.state = cooldown.state()
 		return e
 	}
 	e.pace = pace(extras)
@@ -197,19 +200,19 @@ func (r *reader) state(a Algorithm) state {
 			current:  r.number(maxSpent),
 			previous: r.number(maxSpent),
 		}.state()
-	case SlidingLog: // the time of an entry
-		return state{a: r.age(math.MaxInt64)}
+	case SlidingLog:
+		return logPosition{at: r.age(math.MaxInt64)}.state()
 	case FixedWindow, Quota:
 		used := r.number(maxSpent)
 		end := r.wall()
-		return state{a: used, b: end}
+		return windowState{used: used, end: end}.state()
 	case Concurrency: // has holders instead of a state
 		r.Fail()
 		return state{}
 	default: // a cooldown
 		began := r.age(math.MaxInt64)
 		length := r.number(int64(MaxCooldown))
-		return state{a: began, b: length}
+		return cooldownState{began: began, longest: time.Duration(length)}.state()
 	}
 }
 

@@ -32,7 +32,7 @@ func (t *Table) Window(id CounterID) Window {
 		return Window{}
 	}
 	e := s.slots.at(at)
-	return Window{Used: e.state.a, End: e.state.b}
+	return windowStateOf(e.state).public()
 }
 
 // findOrAddWindow returns the slot of a policy's windowed counter. It adds an unused one if there

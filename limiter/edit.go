@@ -43,7 +43,7 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 			return nil, ErrState
 		}
 		id := CounterID{Subject: Subject{Hi: c.key.hi, Lo: c.key.lo}, Algorithm: c.key.algorithm}
-		keep := edit(id, &c.life, c.wall())
+		keep := edit(id, &c.life, &c.wall)
 		if keep {
 			c.write(&w)
 		}
@@ -72,7 +72,7 @@ type editedCounter struct {
 	extras uint32
 	state  state
 	log    []byte // the encoded entries of a sliding log, in place of state
-	noWall int64  // what wall points to if the algorithm has no wall time
+	wall   int64  // the state's time of Instant.Wall, if the algorithm has one
 }
 
 func (c *editedCounter) read(r *reader) {
@@ -83,6 +83,7 @@ func (c *editedCounter) read(r *reader) {
 	switch {
 	case !key.algorithm.Properties().KeepsList:
 		c.state = r.state(key.algorithm)
+		c.loadWall()
 	case key.algorithm == SlidingLog:
 		start := r.Rest
 		for r.Uvarint() > 0 { // an entry's units
@@ -100,18 +101,33 @@ func (c *editedCounter) write(w *writer) {
 	if c.key.algorithm == SlidingLog {
 		w.buf = append(w.buf, c.log...)
 	} else {
+		c.storeWall()
 		w.state(c.key.algorithm, c.state)
 	}
 }
 
-// wall returns the field of the state that is a time of Instant.Wall.
-func (c *editedCounter) wall() *int64 {
+// loadWall copies the state's time of Instant.Wall to c.wall.
+func (c *editedCounter) loadWall() {
 	switch c.key.algorithm {
 	case SlidingWindow:
-		return &c.state.a
+		c.wall = slidingStateOf(c.state).start
 	case FixedWindow, Quota:
-		return &c.state.b
+		c.wall = windowStateOf(c.state).end
 	case TokenBucket, LeakyBucket, SlidingLog, Concurrency: // they use Instant.Mono, as cooldowns do
 	}
-	return &c.noWall
+}
+
+// storeWall copies c.wall back to the state.
+func (c *editedCounter) storeWall() {
+	switch c.key.algorithm {
+	case SlidingWindow:
+		w := slidingStateOf(c.state)
+		w.start = c.wall
+		c.state = w.state()
+	case FixedWindow, Quota:
+		w := windowStateOf(c.state)
+		w.end = c.wall
+		c.state = w.state()
+	case TokenBucket, LeakyBucket, SlidingLog, Concurrency: // they have no such time
+	}
 }

@@ -145,7 +145,7 @@ const extrasFlagsShift = 16
 func (e *slot) extras() uint32 {
 	low := uint32(e.pace)
 	if e.algorithm()&cooldownBit != 0 {
-		low = uint32(e.state.shortfall())
+		low = uint32(cooldownStateOf(e.state).shortfall())
 	}
 	return uint32(e.flags&^(dirty|cohortFlags))<<extrasFlagsShift | low
 }
@@ -163,15 +163,17 @@ func (w *writer) state(a Algorithm, s state) {
 		w.wall(window.start)
 		w.number(window.current)
 		w.number(window.previous)
-	case SlidingLog: // the time of an entry
-		w.age(s.a)
-	case FixedWindow, Quota: // the units used, and the window's end
-		w.number(s.a)
-		w.wall(s.b)
+	case SlidingLog:
+		w.age(logPositionOf(s).at)
+	case FixedWindow, Quota:
+		window := windowStateOf(s)
+		w.number(window.used)
+		w.wall(window.end)
 	case Concurrency: // has holders instead of a state
-	default: // a cooldown's start and length
-		w.age(s.a)
-		w.number(s.b)
+	default: // a cooldown
+		cooldown := cooldownStateOf(s)
+		w.age(cooldown.began)
+		w.number(int64(cooldown.longest))
 	}
 }
 

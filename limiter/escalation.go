@@ -42,14 +42,14 @@ func (c *Charge) forgetAfter() time.Duration {
 }
 
 // offensesAt returns how many offenses still count at now, given the last cooldown, which has ended.
-func (c *Charge) offensesAt(now Instant, last state) int64 {
-	if last == (state{}) { // the slot is new
+func (c *Charge) offensesAt(now Instant, last cooldownState) int64 {
+	if last == (cooldownState{}) { // the slot is new
 		return 0
 	}
 
 	earlier := last.offenses()
-	age := time.Duration(now.Mono - last.a)
-	length := min(time.Duration(last.b), c.cooldownAfter(earlier))
+	age := time.Duration(now.Mono - last.began)
+	length := min(last.longest, c.cooldownAfter(earlier))
 	if age >= length+c.forgetAfter() {
 		return 0
 	}

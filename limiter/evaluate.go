@@ -1,12 +1,14 @@
 package limiter
 
-// state is a counter's usage. The zero value is an unused counter. The meaning of a, b and
-// c depends on the algorithm:
+// state is the three words that a slot has for its counter or cooldown. The zero value is an unused
+// counter. Only the conversions to and from these types know what each word means:
 //
-//	TokenBucket, LeakyBucket  the fields of bucket
-//	SlidingWindow             the fields of slidingState
-//	FixedWindow, Quota        a is the units used, b the end of the window, c its packed reports
-//	SlidingLog                a packed callLog
+//	TokenBucket, LeakyBucket  bucket
+//	SlidingWindow             slidingState
+//	FixedWindow, Quota        windowState
+//	SlidingLog                callLog, and logPosition in an open charge
+//	a cooldown or a pause     cooldownState
+//	a plain counter           keyspace.CounterState
 type state struct{ a, b, c int64 }
 
 // request is the input to an algorithm for one counter.

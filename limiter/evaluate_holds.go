@@ -60,16 +60,17 @@ func forceCharge(s state, q *request, units int64) state {
 		return bucketWithDebt(debt, q.now.Mono, p).state()
 	case SlidingWindow:
 		period := int64(p.period)
-		w := slidingState{start: s.a, current: s.b, previous: s.c}
-		w = w.at(epochStart(q.now.Wall, period), period)
-		return state{a: w.start, b: min(w.current+units, maxSpent), c: w.previous}
+		w := slidingStateOf(s).at(epochStart(q.now.Wall, period), period)
+		w.current = min(w.current+units, maxSpent)
+		return w.state()
 	case FixedWindow, Quota:
-		needsNewWindow := s.a == 0 || q.now.Wall >= s.b
+		w := windowStateOf(s)
+		needsNewWindow := w.used == 0 || q.now.Wall >= w.end
 		if needsNewWindow {
-			s = s.withWindow(0, q.limit.windowEnd(q.now.Wall))
+			w = w.with(0, q.limit.windowEnd(q.now.Wall))
 		}
-		used := min(s.a+units, maxSpent)
-		return s.withWindow(used, s.b)
+		w.used = min(w.used+units, maxSpent)
+		return w.state()
 	case SlidingLog, Concurrency: // their lists do not fit in a state, so the shard charges them
 	}
 	return s

@@ -39,42 +39,52 @@ func (r *reader) extension(key slotKey, p *snapshot) {
 
 	a := annex{
 		counterKey: counterKey{slotKey: key, algorithm: Algorithm(words[1] >> 8)},
-		b:          int64(words[1]) >> annexShift,
-		c:          int64(words[0]),
+		annexState: annexState{belongsTo: int64(words[1]) >> annexShift, word: int64(words[0])},
 	}
-	if !needsAnnex(a.algorithm, a.c) {
+	if !needsAnnex(a.algorithm, a.word) {
 		r.Fail()
 	}
 	p.annexes = append(p.annexes, a)
 }
 
-// annex is the word c of a slot whose own record has no room for it: the reported thresholds of
-// a window, or the offenses of a cooldown. It also applies to a window that a state omits
+// annex is the word of a slot's state that its own record has no room for: the reports of
+// a window, or the tally of a cooldown. It also applies to a window that a state omits
 // because the receiver has it on disk.
 type annex struct {
 	counterKey
-	// b is the slot's state.b >> annexShift, which identifies the window or cooldown that c belongs to.
-	b int64
-	c int64
+	annexState
 }
+
+// annexState is what an annex has of a windowState or a cooldownState.
+type annexState struct {
+	// belongsTo identifies the window by its end, or the cooldown by its length, without the lowest bits.
+	belongsTo int64
+	// word is windowState.reports or cooldownState.tally.
+	word int64
+}
+
+func annexStateOf(s state) annexState { return annexState{belongsTo: s.b >> annexShift, word: s.c} }
+
+// addTo returns s with the word of a.
+func (a annexState) addTo(s state) state { return state{a: s.a, b: s.b, c: a.word} }
 
 // annexShift leaves two bytes of an annex's last word for its algorithm and extensionAnnex.
 const annexShift = 16
 
-// needsAnnex reports whether a slot with this algorithm and state.c has an annex.
-func needsAnnex(a Algorithm, c int64) bool {
-	hasReports := a.Windowed() && c > 0
-	hasOffenses := a&cooldownBit != 0 && c >= oneOffense
+// needsAnnex reports whether a slot with this algorithm and annexState.word has an annex.
+func needsAnnex(a Algorithm, word int64) bool {
+	hasReports := a.Windowed() && word > 0
+	hasOffenses := a&cooldownBit != 0 && word >= oneOffense
 	return hasReports || hasOffenses
 }
 
 // annex writes an annex as an extension.
 func (w *writer) annex(a *annex) {
-	third := uint64(a.b)<<annexShift | uint64(a.algorithm)<<8 | extensionAnnex
-	w.extension(a.slotKey, uint64(a.c), third)
+	third := uint64(a.belongsTo)<<annexShift | uint64(a.algorithm)<<8 | extensionAnnex
+	w.extension(a.slotKey, uint64(a.word), third)
 }
 
-// mergeAnnex applies a to its slot, if the shard has that. The larger word c wins, because it is
+// mergeAnnex applies a to its slot, if the shard has that. The larger word wins, because it is
 // packed so that a larger one has seen more reports or offenses.
 func (s *shard) mergeAnnex(a *annex) {
 	i := s.slots.find(a.slotKey, a.algorithm)
@@ -84,9 +94,10 @@ func (s *shard) mergeAnnex(a *annex) {
 
 	// The merge may have kept this table's own window or cooldown, which the annex does not describe.
 	e := s.slots.at(i)
-	describesSlot := e.state.b>>annexShift == a.b
-	if describesSlot && e.state.c < a.c {
-		e.state.c = a.c
+	own := annexStateOf(e.state)
+	describesSlot := own.belongsTo == a.belongsTo
+	if describesSlot && own.word < a.word {
+		e.state = a.addTo(e.state)
 		s.markDirty(e)
 	}
 }

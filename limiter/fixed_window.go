@@ -2,6 +2,36 @@ package limiter
 
 import "time"
 
+// windowState is the state of a fixed window or a quota.
+type windowState struct {
+	used    int64 // the units charged in the window
+	end     int64 // the Instant.Wall at which the window ends
+	reports int64 // the thresholds that it has reported; see reports.pack
+}
+
+// windowStateOf interprets s as the state of a fixed window or a quota.
+func windowStateOf(s state) windowState { return windowState{used: s.a, end: s.b, reports: s.c} }
+
+func (w windowState) state() state { return state{a: w.used, b: w.end, c: w.reports} }
+
+// with returns a window with the given usage and end. It keeps the reported thresholds of w if that
+// is the same window.
+func (w windowState) with(used, end int64) windowState {
+	if end != w.end {
+		w.reports = 0
+	}
+	return windowState{used: used, end: end, reports: w.reports}
+}
+
+// reduce takes units off the usage, and stops at 0.
+func (w windowState) reduce(units int64) windowState {
+	w.used -= min(units, w.used)
+	return w
+}
+
+// public returns w without its reports.
+func (w windowState) public() Window { return Window{Used: w.used, End: w.end} }
+
 // fixedWindow evaluates q against a limit of count units per window, and returns the next
 // state: the units used and the end of their window.
 //
@@ -10,8 +40,9 @@ import "time"
 func fixedWindow(s state, q *request, r *Result) state {
 	t := q.limit.params()
 	now := q.now.Wall
-	used := uint64(s.a)
-	end := s.b
+	w := windowStateOf(s)
+	used := uint64(w.used)
+	end := w.end
 	if now >= end {
 		used = 0
 	}
@@ -30,7 +61,7 @@ func fixedWindow(s state, q *request, r *Result) state {
 				end = q.limit.windowEnd(now)
 			}
 			used = min(used+q.units(), maxSpent)
-			s = s.withWindow(int64(used), end)
+			s = w.with(int64(used), end).state()
 		}
 	}
 
@@ -44,15 +75,6 @@ func fixedWindow(s state, q *request, r *Result) state {
 		r.NextUnit = Never
 	}
 	return s
-}
-
-// withWindow returns the state of a window with the given usage and end. It keeps the reported
-// thresholds of s if that is the same window.
-func (s state) withWindow(used, end int64) state {
-	if end != s.b {
-		s.c = 0
-	}
-	return state{a: used, b: end, c: s.c}
 }
 
 // windowEnd returns the end of the window that contains wall, or that a first charge at

@@ -135,7 +135,8 @@ func (e chargeOpened) apply(s *shard, _ Instant, id counterKey) bool {
 		if i < 0 || s.slots.at(i).unused() {
 			return false
 		}
-		e.position.a = s.logs.newestAt(loadLog(s.slots.at(i).state))
+		log := loadLog(s.slots.at(i).state)
+		e.position = logPosition{at: s.logs.newestAt(log)}.state()
 	}
 
 	if s.receipts == nil {

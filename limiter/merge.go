@@ -63,7 +63,8 @@ func (s *shard) mergeSlot(now Instant, e *labeledSlot, p *snapshot) {
 	to := s.slots.at(at)
 	if e.algorithm().Windowed() && !p.incremental {
 		// Keep the thresholds that this table has reported in the same window, or it would repeat them.
-		e.state = to.state.withWindow(e.state.a, e.state.b)
+		received := windowStateOf(e.state)
+		e.state = windowStateOf(to.state).with(received.used, received.end).state()
 	}
 	to.state = e.state
 	to.expires = e.expires
@@ -132,12 +133,12 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 		return loadLog(e.state).units > loadLog(other.state).units
 
 	case FixedWindow, Quota:
-		a := Window{Used: e.state.a, End: e.state.b}
-		b := Window{Used: other.state.a, End: other.state.b}
-		byUsage := cmp.Compare(a.Used, b.Used)
-		byEnd := cmp.Compare(a.End, b.End)
+		a := windowStateOf(e.state)
+		b := windowStateOf(other.state)
+		byUsage := cmp.Compare(a.used, b.used)
+		byEnd := cmp.Compare(a.end, b.end)
 
-		bothOpen := min(a.End, b.End) > now.Wall
+		bothOpen := min(a.end, b.end) > now.Wall
 		if bothOpen {
 			return cmp.Or(byUsage, byEnd) > 0
 		}
@@ -147,7 +148,7 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 		return false
 
 	default:
-		return e.state.cooldownEnd() > other.state.cooldownEnd()
+		return cooldownStateOf(e.state).end() > cooldownStateOf(other.state).end()
 	}
 }
 

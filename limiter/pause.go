@@ -34,7 +34,7 @@ func (s *shard) hasPauses(now Instant) bool { return now.Mono < s.pausedUntil }
 // trackPause updates s.pausedUntil if e is a pause.
 func (s *shard) trackPause(e *slot) {
 	if e.algorithm() == pauseAlgorithm && e.id.hi>>32 == pauseMark {
-		s.pausedUntil = max(s.pausedUntil, e.state.cooldownEnd())
+		s.pausedUntil = max(s.pausedUntil, cooldownStateOf(e.state).end())
 	}
 }
 
@@ -53,7 +53,7 @@ func (s *shard) pauseLeft(now Instant, subject Subject) time.Duration {
 		return 0
 	}
 	e := s.slots.at(i)
-	return time.Duration(max(e.state.cooldownEnd()-now.Mono, 0))
+	return time.Duration(max(cooldownStateOf(e.state).end()-now.Mono, 0))
 }
 
 // pause starts or lengthens the subject's pause, and then peeks.
@@ -68,7 +68,7 @@ func (s *shard) pause(now Instant, call *Call, results []Result) error {
 			i = s.insert(pauseKey(call.Subject), pauseAlgorithm, call.origin(), l)
 		}
 		e := s.slots.at(i)
-		e.state = state{a: now.Mono, b: int64(call.TTL)}
+		e.state = cooldownState{began: now.Mono, longest: call.TTL}.state()
 		e.expires = expiry(now.Mono, call.TTL)
 		s.trackPause(e)
 		s.markDirty(e)

@@ -58,22 +58,21 @@ func (s *shard) pin(now Instant, id CounterID, group uint32, c DurableCounter) *
 
 	// An open window that is not pinned was counted without the ledger: while the limit was not
 	// durable, or by a node of release 0.3.
-	used := e.state.a
-	end := e.state.b
-	countedByTable := e.flags&pinned == 0 && end > now.Wall
+	own := windowStateOf(e.state)
+	countedByTable := e.flags&pinned == 0 && own.end > now.Wall
 	switch {
-	case countedByTable && used > c.Used:
+	case countedByTable && own.used > c.Used:
 		return e
-	case countedByTable && end == c.End && c.Reports == 0:
+	case countedByTable && own.end == c.End && c.Reports == 0:
 		// Release 0.3 keeps the reported thresholds only in its table. Dropping them would
 		// report each threshold again.
-		c.Reports = e.state.c
+		c.Reports = own.reports
 	case unusedInLedger:
 		s.remove(at)
 		return nil
 	}
 
-	e.state = state{a: min(max(c.Used, 0), maxSpent), b: min(c.End, maxClock), c: c.Reports}
+	e.state = windowState{used: min(max(c.Used, 0), maxSpent), end: min(c.End, maxClock), reports: c.Reports}.state()
 	e.expires = expiry(now.Mono, time.Duration(c.End-now.Wall))
 	e.flags |= pinned
 	return e
@@ -163,7 +162,7 @@ func (s *shard) loadPinned(now Instant, call *Call, changes []DurableChange) {
 			continue
 		}
 
-		changes[i].Used = e.state.a
+		changes[i].Used = windowStateOf(e.state).used
 
 		// markDirty skips a slot that is already dirty, so this keeps the counter out of the
 		// changes that the table replicates. readPinned clears the flag.
@@ -186,7 +185,8 @@ func (s *shard) readPinned(call *Call, changes []DurableChange) {
 		if at := s.find(call.Subject, c); at >= 0 {
 			e := s.slots.at(at)
 			e.flags = e.flags&^dirty | pinned
-			after = DurableCounter{Used: e.state.a, End: e.state.b, Reports: e.state.c}
+			w := windowStateOf(e.state)
+			after = DurableCounter{Used: w.used, End: w.end, Reports: w.reports}
 		}
 		changes[i] = DurableChange{DurableCounter: after, Units: after.Used - changes[i].Used}
 	}

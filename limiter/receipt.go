@@ -30,7 +30,7 @@ type openCharge struct {
 	cost  int64
 	// position locates the charge in its counter. For a bucket it is a bucket state with
 	// the debt of this charge and earlier ones. For a fixed or sliding window it is the
-	// state after the charge. For a log, a is the time of the entry.
+	// state after the charge. For a log it is a logPosition.
 	position state
 	// partial is set if position is only the part of a bucket's debt that a lowered limit
 	// sees. It is not replicated.
@@ -38,6 +38,16 @@ type openCharge struct {
 	// account is that of the counter, which the charge can outlive. It is not replicated.
 	account account
 }
+
+// logPosition is the position of an open charge in a sliding log.
+type logPosition struct {
+	at int64 // the Instant.Mono of the charge's entry
+}
+
+// logPositionOf interprets s as the position of a charge in a sliding log.
+func logPositionOf(s state) logPosition { return logPosition{at: s.a} }
+
+func (p logPosition) state() state { return state{a: p.at} }
 
 // receiptStore tracks a shard's open charges and settled receipts.
 type receiptStore struct {

@@ -48,8 +48,8 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	case SlidingLog:
 		s.refundNewestOfLog(e, units)
 	case FixedWindow, Quota:
-		if windowEnd := e.state.b; now.Wall < windowEnd {
-			e.state.a -= min(units, e.state.a)
+		if w := windowStateOf(e.state); now.Wall < w.end {
+			e.state = w.reduce(units).state()
 		}
 	case Concurrency: // has no slot
 	}
@@ -108,10 +108,10 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 	case SlidingLog:
 		s.refundLogCharge(now, e, c.Limit, o, units)
 	case FixedWindow, Quota:
-		windowEnd := e.state.b
-		sameWindow := o.position.b == windowEnd
-		if sameWindow && now.Wall < windowEnd {
-			e.state.a -= min(units, e.state.a)
+		w := windowStateOf(e.state)
+		sameWindow := windowStateOf(o.position).end == w.end
+		if sameWindow && now.Wall < w.end {
+			e.state = w.reduce(units).state()
 		}
 	case Concurrency: // has no slot
 	}
@@ -137,18 +137,17 @@ func (r bucketRefund) isZero() bool { return r.units == 0 && r.fraction == 0 }
 
 // subtractFrom subtracts r from a bucket's state, and stops at 0.
 func (r bucketRefund) subtractFrom(position *state) {
-	units := position.a - r.units
-	fraction := position.b - r.fraction
-	if fraction < 0 { // borrow a unit
-		units--
-		fraction += r.period
+	b := bucketOf(*position)
+	b.spent -= r.units
+	b.fraction -= r.fraction
+	if b.fraction < 0 { // borrow a unit
+		b.spent--
+		b.fraction += r.period
 	}
-	if units < 0 {
-		units = 0
-		fraction = 0
+	if b.spent < 0 {
+		b = bucket{last: b.last}
 	}
-	position.a = units
-	position.b = fraction
+	*position = b.state()
 }
 
 func (r bucketRefund) subtractFromAll(charges []openCharge) {

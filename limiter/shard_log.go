@@ -80,7 +80,7 @@ func (s *shard) trimLog(e *slot, q *request) callLog {
 
 // refundLogCharge removes up to units of an open charge from the log at e, if they still count.
 func (s *shard) refundLogCharge(now Instant, e *slot, l *Limit, o *openCharge, units int64) {
-	chargedAt := o.position.a
+	chargedAt := logPositionOf(o.position).at
 	if !l.hasCoarseLog() {
 		s.refundLogEntry(e, o, units, chargedAt)
 		return
@@ -99,7 +99,7 @@ func (s *shard) refundLogCharge(now Instant, e *slot, l *Limit, o *openCharge, u
 // refundLogEntry removes up to units from the entry of an open charge. That is the first entry from
 // the charge's time on, unless it is after latest.
 func (s *shard) refundLogEntry(e *slot, o *openCharge, units, latest int64) {
-	chargedAt := o.position.a
+	chargedAt := logPositionOf(o.position).at
 	removed := s.reduceLog(e, units, chargedAt, latest)
 	if removed > 0 {
 		recordEdit(s.changes, e.counter(), logRefunded{receipt: o.id, units: removed})

@@ -95,7 +95,7 @@ func (s *shard) appendCharge(counter counterKey, list []openCharge, o openCharge
 // latestCharge returns the cost and the position of c, which has just been charged.
 func (s *shard) latestCharge(now Instant, subject Subject, c *Charge) openCharge {
 	if c.Limit.Algorithm == SlidingLog {
-		return openCharge{cost: c.Cost, position: state{a: now.Mono}}
+		return openCharge{cost: c.Cost, position: logPosition{at: now.Mono}.state()}
 	}
 	e := s.slots.at(s.find(subject, c))
 	position := s.load(e, &request{limit: c.Limit, late: true})
@@ -152,8 +152,8 @@ func (s *shard) drainCharges(counter counterKey) {
 	}
 	open := s.receipts.open[counter]
 	for i := range open {
-		open[i].position.a = 0
-		open[i].position.b = 0
+		drained := bucket{last: bucketOf(open[i].position).last}
+		open[i].position = drained.state()
 	}
 	if len(open) > 0 {
 		recordEdit(s.changes, counter, chargesDrained{})

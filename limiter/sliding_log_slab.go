@@ -73,6 +73,9 @@ func loadLog(s state) (g callLog) {
 	return g
 }
 
+// logUnitsOf returns loadLog(s).units, without unpacking the rest.
+func logUnitsOf(s state) int64 { return s.a }
+
 // state packs g for storage in a slot.
 func (g callLog) state() state {
 	if g.newest == 0 {

@@ -55,15 +55,20 @@ func (e *slot) counter() counterKey { return counterKey{slotKey: e.id, algorithm
 func (e *slot) unused() bool {
 	switch e.algorithm() {
 	case SlidingWindow:
-		return e.state.b|e.state.c == 0
+		w := slidingStateOf(e.state)
+		return w.current|w.previous == 0
 	case FixedWindow, Quota:
-		return e.state.a == 0 && unpackReports(e.state.c).highest == 0
+		w := windowStateOf(e.state)
+		return w.used == 0 && unpackReports(w.reports).highest == 0
 	case SlidingLog:
-		return e.state.a == 0
-	case TokenBucket, LeakyBucket: // like a cooldown
+		return logUnitsOf(e.state) == 0
+	case TokenBucket, LeakyBucket:
+		b := bucketOf(e.state)
+		return b.spent|b.fraction == 0
 	case Concurrency: // has no slot
 	}
-	return e.state.a|e.state.b == 0
+	cooldown := cooldownStateOf(e.state)
+	return cooldown.began == 0 && cooldown.longest == 0
 }
 
 // slots is an open-addressing hash table in the manner of the Swiss tables:

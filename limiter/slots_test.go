@@ -30,7 +30,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 		id := slotKey{hi: random.Uint64N(700), lo: random.Uint64N(2)}
 		at := s.find(id, TokenBucket)
 		value, found := want[id]
-		if (at >= 0) != found || (found && s.at(at).state.a != value) {
+		if (at >= 0) != found || (found && bucketOf(s.at(at).state).spent != value) {
 			t.Fatalf("step %d: %v: index %d, in the map %v", i, id, at, found)
 		}
 		switch {
@@ -42,7 +42,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 				s = s.rebuilt(1, false)
 			}
 			at = s.insert(id, TokenBucket)
-			s.at(at).state.a = int64(i)
+			s.at(at).state = bucket{spent: int64(i)}.state()
 			want[id] = int64(i)
 		}
 		if int(s.live) != len(want) {

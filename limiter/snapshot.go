@@ -80,7 +80,7 @@ func (p *snapshot) addWindow(now Instant, c WindowCount) {
 	p.slots = append(p.slots, labeledSlot{slot: slot{
 		id:      slotKeyOf(c.ID.Subject, c.ID.Tag),
 		kind:    c.ID.Algorithm,
-		state:   state{a: min(c.Used, maxSpent), b: c.End},
+		state:   windowState{used: min(c.Used, maxSpent), end: c.End}.state(),
 		expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
 	}})
 }
@@ -158,8 +158,8 @@ func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
 	}
 
 	p.slots = append(p.slots, labeledSlot{slot: *e, label: s.labelOf(e)})
-	if needsAnnex(e.algorithm(), e.state.c) {
-		p.annexes = append(p.annexes, annex{counterKey: e.counter(), b: e.state.b >> annexShift, c: e.state.c})
+	if a := annexStateOf(e.state); needsAnnex(e.algorithm(), a.word) {
+		p.annexes = append(p.annexes, annex{counterKey: e.counter(), annexState: a})
 	}
 	if e.algorithm() == SlidingLog {
 		// p is encoded after the shard is unlocked, so it needs its own copy of the entries.

@@ -74,7 +74,7 @@ func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []Sp
 	for _, chain := range chains {
 		for _, i := range chain {
 			if call.Op != Reset { // a reset is about to clear the usage
-				usedBefore[i] = s.openWindow(now, call.Subject, &call.Charges[i]).a
+				usedBefore[i] = s.openWindow(now, call.Subject, &call.Charges[i]).used
 			}
 		}
 		poolChain(pooled.Charges, chain, usedBefore[chain[0]], room)
@@ -86,7 +86,7 @@ func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []Sp
 	// Move what each first limit had no room for to the later ones.
 	for _, chain := range chains {
 		first := chain[0]
-		usedAfter := s.openWindow(now, call.Subject, &call.Charges[first]).a
+		usedAfter := s.openWindow(now, call.Subject, &call.Charges[first]).used
 		charged := usedAfter - usedBefore[first]
 		if charged > room(first) {
 			s.moveOverflow(now, call, chain, chain.Spend(charged, room))
@@ -97,11 +97,11 @@ func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []Sp
 }
 
 // openWindow returns the state of a windowed counter, or the zero state if its window has ended.
-func (s *shard) openWindow(now Instant, subject Subject, c *Charge) state {
-	if at := s.find(subject, c); at >= 0 && now.Wall < s.slots.at(at).state.b {
-		return s.slots.at(at).state
+func (s *shard) openWindow(now Instant, subject Subject, c *Charge) windowState {
+	if at := s.find(subject, c); at >= 0 && now.Wall < windowStateOf(s.slots.at(at).state).end {
+		return windowStateOf(s.slots.at(at).state)
 	}
-	return state{}
+	return windowState{}
 }
 
 // poolChain gives the first limit of a chain, which has the given usage, the room of all. The others

@@ -104,7 +104,7 @@ const (
 	reportsPercentMask  = 1<<10 - 1
 )
 
-// pack returns r as the word c of a state. Of two records of a window, the larger has seen more.
+// pack returns r as windowState.reports. Of two records of a window, the larger has seen more.
 // The layout is stored and replicated, and must not change.
 func (r reports) pack() int64 {
 	word := r.top<<reportsTopShift | r.atTop<<reportsAtTopShift | r.highest<<reportsHighestShift
@@ -128,15 +128,17 @@ func (s *shard) notifyingWindow(now Instant, subject Subject, c *Charge) *slot {
 	if !c.Limit.notifies() || !c.Limit.Algorithm.Windowed() || c.CooldownOnly {
 		return nil
 	}
-	if i := s.find(subject, c); i >= 0 && now.Wall < s.slots.at(i).state.b {
+	if i := s.find(subject, c); i >= 0 && now.Wall < windowStateOf(s.slots.at(i).state).end {
 		return s.slots.at(i)
 	}
 	return nil
 }
 
 func (s *shard) setReports(e *slot, r reports) {
-	if word := r.pack(); word != e.state.c {
-		e.state.c = word
+	w := windowStateOf(e.state)
+	if word := r.pack(); word != w.reports {
+		w.reports = word
+		e.state = w.state()
 		s.markDirty(e)
 	}
 }
@@ -151,13 +153,14 @@ func (s *shard) armThresholds(now Instant, call *Call) {
 			continue
 		}
 
-		known := unpackReports(e.state.c)
+		w := windowStateOf(e.state)
+		known := unpackReports(w.reports)
 		rank := c.Limit.countRank()
 		if rank <= known.top {
 			continue
 		}
 
-		reached := c.Limit.percentUsed(e.state.a)
+		reached := c.Limit.percentUsed(w.used)
 		if known.top == 0 {
 			// The window has no record, as after a restore. Assume that what it has reached was reported.
 			known.highest = reached
@@ -177,17 +180,18 @@ func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
 			continue
 		}
 
-		known := unpackReports(e.state.c)
+		w := windowStateOf(e.state)
+		known := unpackReports(w.reports)
 		known.top = max(known.top, c.Limit.countRank()) // the call may have opened the window
 		if mayReport {
-			reached := c.percentReached(e.state.a, r)
+			reached := c.percentReached(w.used, r)
 			r.Crossed = known.report(c.Limit, reached, call.isLate())
 		}
 
 		// A cooldown may have overwritten the usage in r, which the report is about.
 		if r.Crossed != 0 && r.Allowed && c.Cooldown > 0 {
-			r.Remaining = remaining(c.Limit.params().count, uint64(e.state.a))
-			r.ResetAfter = time.Duration(e.state.b - now.Wall)
+			r.Remaining = remaining(c.Limit.params().count, uint64(w.used))
+			r.ResetAfter = time.Duration(w.end - now.Wall)
 		}
 		s.setReports(e, known)
 	}

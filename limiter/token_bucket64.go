@@ -12,7 +12,7 @@ const maxDebtBits = 61
 // arithmetic fits in 64 bits, as with 500,000 per hour. If it cannot handle the call, it
 // returns false and leaves s and r unchanged.
 //
-// Debts are scaled as in [bucket], whose spent, fraction and last are s.a, s.b and s.c.
+// Debts are scaled as in [bucket].
 func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	l := c.Limit
 	count := uint64(l.Count)
@@ -25,7 +25,8 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 
 	// The OR of three numbers is at least the largest, so one multiplication bounds all three
 	// products. A negative number has become a huge one, and fails this test too.
-	largest := mul128(count|capacity|uint64(s.a), period)
+	b := bucketOf(*s)
+	largest := mul128(count|capacity|uint64(b.spent), period)
 	if largest.hi|(largest.lo>>maxDebtBits) != 0 {
 		return false
 	}
@@ -33,12 +34,12 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 		return false
 	}
 
-	debt := uint64(s.a)*period + uint64(s.b)
+	debt := uint64(b.spent)*period + uint64(b.fraction)
 	if debt > capacity*period {
 		return false // the bucket is overdrawn, or its burst was lowered; see slot.visibleBucket
 	}
 
-	elapsed := uint64(max(mono-s.c, 0))
+	elapsed := uint64(max(mono-b.last, 0))
 	overflow, drained := bits.Mul64(elapsed, count)
 	if overflow != 0 {
 		debt = 0
@@ -54,11 +55,10 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	admissible := (capacity - cost) * period // the largest debt that leaves room for the cost
 	if debt <= admissible {
 		debt += cost * period
-		s.a = int64(debt / period)
-		s.b = int64(debt % period)
-		s.c = mono
+		b = bucket{spent: int64(debt / period), fraction: int64(debt % period), last: mono}
+		*s = b.state()
 		r.Allowed = true
-		used = uint64(s.a + min(s.b, 1))
+		used = uint64(b.spent + min(b.fraction, 1))
 	} else {
 		r.RetryAfter = drainTime(debt - admissible)
 

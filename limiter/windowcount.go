@@ -43,7 +43,7 @@ func (t *Table) Quotas(now Instant, partition int) ([]WindowCount, error) {
 			continue
 		}
 
-		w := Window{Used: e.state.a, End: e.state.b}
+		w := windowStateOf(e.state).public()
 		if w.Used > 0 && w.End > now.Wall {
 			id := CounterID{Subject: Subject{Hi: e.id.hi, Lo: e.id.lo}, Algorithm: Quota}
 			counts = append(counts, WindowCount{ID: id, Window: w})
@@ -83,12 +83,12 @@ func (t *Table) raise(now Instant, id CounterID, w Window) (bool, error) {
 		return false, err
 	}
 
-	current := Window{Used: e.state.a, End: e.state.b}
+	current := windowStateOf(e.state).public()
 	if current.End > now.Wall && current.Used >= w.Used {
 		return false, nil
 	}
 
-	e.state = state{a: w.Used, b: w.End}
+	e.state = windowState{used: w.Used, end: w.End}.state()
 	e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
 	s.markDirty(e)
 	return true, nil
