@@ -55,9 +55,9 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 }
 
 // batchRecordOf returns a record that marks call as charged, and whether the shard has charged
-// it before. call is a [ForReconcile] call, whose Hold carries its sequence and number.
+// it before. call is a [ForReconcile] call.
 func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
-	number := BatchNumberOf(call.Hold)
+	number := call.Number
 	record = batchRecord{
 		sequence: number.Sequence,
 		number:   number.Batch,

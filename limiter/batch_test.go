@@ -17,7 +17,7 @@ var yearly = &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.Align
 func reconcileCall(sequence, batch, index uint64) *limiter.Call {
 	call := callOf(limiter.Confirm, testSubject, yearly, 1)
 	call.Purpose = limiter.ForReconcile
-	call.Hold = limiter.HoldID{Hi: sequence, Lo: batch*64 + index}
+	call.Number = limiter.BatchNumber{Sequence: sequence, Batch: batch, Place: index}
 	return call
 }
 
@@ -25,7 +25,7 @@ func reconcileCall(sequence, batch, index uint64) *limiter.Call {
 func wantReconciled(t *testing.T, table *limiter.Table, after time.Duration, call *limiter.Call, want int64) {
 	t.Helper()
 	if r := do(t, table, epoch+int64(after), call); !r.Allowed || yearly.Count-r.Remaining != want {
-		t.Fatalf("call %v: %+v, want admitted with %d used", call.Hold, r, want)
+		t.Fatalf("call %v: %+v, want admitted with %d used", call.Number, r, want)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestReconciledSlotIsOccupiedOnce(t *testing.T) {
 	table := newTable()
 	call := callOf(limiter.Occupy, testSubject, &limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: time.Hour}, 1)
 	call.Purpose = limiter.ForReconcile
-	call.Hold = limiter.HoldID{Hi: 1, Lo: 64}
+	call.Number = limiter.BatchNumber{Sequence: 1, Batch: 1}
 	call.Lease = limiter.LeaseID{Lo: 1}
 	call.TTL = time.Hour
 	for range 2 {

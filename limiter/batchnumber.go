@@ -3,9 +3,8 @@ package limiter
 // This file defines the number by which an owner recognizes a reconciled call that it has
 // already applied.
 //
-// Package reconcile issues the numbers, and the table and the ledger record them. In between, a number
-// travels in limiter.Call.Hold, as limiter.ForReconcile documents. That layout is part of the API, the
-// peer protocol and the stored calls, so it never changes. Only this package converts it.
+// Package share issues the numbers, and the table and the ledger record them. In between, a number
+// travels in [Call.Number].
 
 // BatchPlaces is how many calls of one sequence a batch can have.
 const BatchPlaces = 64
@@ -21,17 +20,22 @@ type BatchNumber struct {
 	Place uint64
 }
 
-// holdID is assignable to and from limiter.HoldID. Package limiter imports this one.
-type holdID = struct{ Hi, Lo uint64 }
-
-// BatchNumberOf returns the number in the Hold field of a reconciled call.
-func BatchNumberOf(hold holdID) BatchNumber {
-	return BatchNumber{Sequence: hold.Hi, Batch: hold.Lo / BatchPlaces, Place: hold.Lo % BatchPlaces}
+// Pack returns n as the two words that peers send and nodes store. That layout never changes, and only
+// codecs need it.
+func (n BatchNumber) Pack() (words struct{ Hi, Lo uint64 }) {
+	words.Hi = n.Sequence
+	words.Lo = n.Batch*BatchPlaces + n.Place
+	return words
 }
 
-// ToHold returns the Hold field of a call with the number n.
-func (n BatchNumber) ToHold() struct{ Hi, Lo uint64 } {
-	return holdID{Hi: n.Sequence, Lo: n.Batch*BatchPlaces + n.Place}
+// UnpackBatchNumber reverses [BatchNumber.Pack].
+func UnpackBatchNumber(words struct{ Hi, Lo uint64 }) BatchNumber {
+	return BatchNumber{Sequence: words.Hi, Batch: words.Lo / BatchPlaces, Place: words.Lo % BatchPlaces}
+}
+
+// NeedsNumber reports whether c is a reconciled Confirm, Occupy or Refund, which must have a Number.
+func (c *Call) NeedsNumber() bool {
+	return c.Purpose == ForReconcile && (c.Op == Confirm || c.Op == Occupy || c.Op == Refund)
 }
 
 // IsZero reports whether n is the zero value.

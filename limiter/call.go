@@ -80,7 +80,7 @@ const (
 	Adjust
 )
 
-// OfHold reports whether op requires [Call.Hold].
+// OfHold reports whether op requires [Call.Hold], unless the call is reconciled.
 func (op Op) OfHold() bool { return op.Properties().NeedsHold }
 
 // OfLease reports whether op requires [Call.Lease], the ID of a concurrency lease.
@@ -148,14 +148,21 @@ func (c *Charge) occupies() bool { return c.Cost > 0 && c.Limit.Algorithm == Con
 // contains neither the key nor the policy. Call is low-level; a node builds calls from an
 // application's checks.
 type Call struct {
-	Op      Op
-	Subject Subject
-	Charges []Charge
-	// Hold identifies the hold of a Hold, Confirm, Occupy or Cancel. See also [ForReconcile].
+	Op Op
+	// Purpose marks the calls that a cluster makes for itself. A Table treats them
+	// like any other, except as [ForReconcile] describes.
+	Purpose Purpose
+	// Tentative is for the node's own use. It marks a Take or Acquire that a tentative Refund with
+	// the same TentativeID may take back within its Lapse. Such a call is charged only if its counters
+	// are far from their limits. Otherwise it changes nothing, and its results have only Contended set.
+	Tentative bool
+	Subject   Subject
+	Charges   []Charge
+	// Hold identifies the hold of a Hold, Confirm, Occupy or Cancel. A reconciled call has none.
 	Hold HoldID
 	// FinalUpTo is for the node's own use. It tells the table which Tentative charges will no longer
-	// be taken back: those whose Hold has the same Hi as FinalUpTo, and the same or a lower Lo.
-	FinalUpTo HoldID
+	// be taken back: those whose TentativeID has the same Hi as FinalUpTo, and the same or a lower Lo.
+	FinalUpTo TentativeID
 	// Lapse is how long a Hold stays open, at most [MaxLapse]. See also Tentative.
 	Lapse time.Duration
 	// Patient is set if the caller will wait and retry, so a denial starts no cooldown. A
@@ -178,19 +185,12 @@ type Call struct {
 	// is a token bucket that will have its cost within a few milliseconds, the call may be charged at once,
 	// and admitted with a [Result.Delay]. It must not have a Stamp.
 	Reserve bool
-	// Tentative is for the node's own use. It marks a Take or Acquire that a tentative Refund with
-	// the same Hold may take back within its Lapse. Such a call is charged only if its counters are
-	// far from their limits. Otherwise it changes nothing, and its results have only Contended set.
-	Tentative bool
 	// Immediate is set if the caller must not wait for other nodes to end their holds. It is for the
 	// node's own use, and is not sent to peers.
 	Immediate bool
 	// Unawaited is set if no caller is told the outcome, so limits that are not durable need not
 	// reach a standby first. A Table ignores it, and it is not sent to peers.
 	Unawaited bool
-	// Purpose marks the calls that a cluster makes for itself. A Table treats them
-	// like any other, except as [ForReconcile] describes.
-	Purpose Purpose
 	// Lease identifies the concurrency lease of an Acquire, Occupy, Renew or Release.
 	Lease LeaseID
 	// TTL is how long the lease keeps its slots without a Renew. Each limit caps it at its
@@ -214,6 +214,20 @@ type Call struct {
 	Program *keyspace.Program
 	// Stamp is what a node adds to a call with a durable limit. It may be nil. A Table ignores it.
 	Stamp *Stamp
+	// TentativeID identifies the request that a Tentative call belongs to.
+	TentativeID TentativeID
+	// Number lets an owner recognize the repeat of a call whose Purpose is [ForReconcile].
+	Number BatchNumber
+}
+
+// NewPeek returns a call that evaluates the charges, and changes nothing.
+func NewPeek(subject Subject, charges []Charge) Call {
+	return Call{Op: Peek, Subject: subject, Charges: charges}
+}
+
+// NewEstimate is like [NewPeek], but a replica may answer the call; see [ForEstimate].
+func NewEstimate(subject Subject, charges []Charge) Call {
+	return Call{Op: Peek, Purpose: ForEstimate, Subject: subject, Charges: charges}
 }
 
 // isLate reports whether c completes an earlier call, so that its limits may be out of date.
@@ -243,10 +257,9 @@ const (
 	// ForReconcile charges the owner with what was admitted from a share, or is the
 	// Peek that precedes that.
 	//
-	// The Hold of such a Confirm, Occupy, Update or Refund names no hold. It numbers the call, so that a
-	// Table charges it only once: Hi identifies a sequence of batches, Lo/64 is the batch's
-	// number, and Lo%64 is the call's place in the batch. The sender must use a higher
-	// number only when it no longer needs the calls of lower ones charged.
+	// Such a Confirm, Occupy, Update or Refund has a [Call.Number], so that a Table charges it only
+	// once. The sender must start a later batch of a sequence only when it no longer needs the calls
+	// of the earlier ones charged.
 	//
 	// A repeat is answered as an admission. It is recognized for at least 24 hours, also
 	// by a table that has received the partition or a copy of it, unless 1,024 other

@@ -26,7 +26,7 @@ var followUps = map[string]string{
 func TestEveryFieldWasConsideredForFollowUps(t *testing.T) {
 	t.Parallel()
 	considered := strings.Fields(`Op Subject Charges Hold FinalUpTo Lapse Patient Conserve Unpooled Quiet Recheck Reserve Tentative
-		Immediate Unawaited Purpose Lease TTL Receipt ID Charged Loan Counter Program Stamp`)
+		Immediate Unawaited Purpose Lease TTL Receipt ID Charged Loan Counter Program Stamp TentativeID Number`)
 
 	var places []string
 	for file, purpose := range followUps {

@@ -91,7 +91,7 @@ func TestReconciledCallWithKnownIDIsFree(t *testing.T) {
 	}{{1, 9}, {2, 8}, {2, 8}} {
 		call := withID(callOf(limiter.Confirm, testSubject, l, 1), c.id)
 		call.Purpose = limiter.ForReconcile
-		call.Hold = limiter.HoldID{Hi: 1, Lo: uint64(i)}
+		call.Number = limiter.BatchNumber{Sequence: 1, Place: uint64(i)}
 		if r := do(t, table, epoch, call); r.Remaining != c.left {
 			t.Errorf("call %d leaves %d, want %d", i, r.Remaining, c.left)
 		}

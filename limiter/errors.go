@@ -51,8 +51,9 @@ func (c *Call) validate(results int) error {
 		return callErrorf("lease", "acquiring, renewing and releasing need the lease's id, 128 random bits")
 	case c.Op.OfLease() && c.Op != Release && c.TTL <= 0:
 		return callErrorf("ttl", "must be more than 0, got %v", c.TTL)
-	case c.Hold == HoldID{} && (c.Op.OfHold() || (c.Op == Refund && c.Purpose == ForReconcile)):
-		// A reconciled Refund needs its batch number, so that it is applied only once.
+	case c.NeedsNumber() && c.Number.IsZero():
+		return callErrorf("number", "a reconciled call needs its batch number, so that it is applied only once")
+	case c.Op.OfHold() && !c.NeedsNumber() && c.Hold == HoldID{}:
 		return callErrorf("hold", "holding, confirming and cancelling need the hold's id, 128 random bits")
 	case c.Op == Hold && (c.Lapse <= 0 || c.Lapse > MaxLapse):
 		return callErrorf("lapse", "must be more than 0 and at most %v, got %v", MaxLapse, c.Lapse)

@@ -63,7 +63,7 @@ var floodShapes = []floodShape{
 		wide.Burst *= 100
 		call.Charges[0].Limit = &wide
 		call.Tentative = true
-		call.Hold = limiter.HoldID(c.key())
+		call.TentativeID = limiter.TentativeID(c.key())
 		call.Lapse = time.Millisecond
 		c.admit(call)
 	}},

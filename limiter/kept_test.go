@@ -127,7 +127,7 @@ func TestFullGroupCountsWhatItOwes(t *testing.T) {
 	served.Op = limiter.Confirm
 	served.Purpose = limiter.ForReconcile
 	served.Conserve = true
-	served.Hold = limiter.HoldID{Hi: 1, Lo: 64}
+	served.Number = limiter.BatchNumber{Sequence: 1, Batch: 1}
 	c.admit(served)
 
 	if keys := c.fill(api); len(keys) > 0 {

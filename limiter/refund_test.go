@@ -31,7 +31,7 @@ func TestRefund(t *testing.T) {
 			for range 8 {
 				do(Call{}, 2)
 			}
-			numbered := Call{Op: Refund, Purpose: ForReconcile, Hold: HoldID{Hi: 1, Lo: 64}}
+			numbered := Call{Op: Refund, Purpose: ForReconcile, Number: BatchNumber{Sequence: 1, Batch: 1}}
 			for range 2 {
 				if left := do(numbered, 5); left != 9 {
 					t.Errorf("%d left after a refund of 5 of 16, or its repeat; want 9", left)

@@ -9,6 +9,10 @@ import (
 // The shard remembers it for its Lapse, for two purposes: to take back exactly its units, and to tell
 // whether a denial depends on them. These records are neither replicated nor handed off.
 
+// TentativeID identifies the tentative charges of one request. Hi identifies the router, and Lo counts
+// its requests from 1.
+type TentativeID struct{ Hi, Lo uint64 }
+
 // maxTentative bounds the records of a shard. Beyond it, requests use holds.
 const maxTentative = 1 << 15
 
@@ -16,8 +20,8 @@ const maxTentative = 1 << 15
 // wait for the existing ones to become final. It is longer than that call sleeps between attempts.
 const closedFor = int64(50 * time.Millisecond)
 
-// tentativeCharge is a tentative call's charge of one counter. Its id is the call's Hold, and its cost
-// is 0 once it is taken back.
+// tentativeCharge is a tentative call's charge of one counter. Its id is the call's TentativeID, and
+// its cost is 0 once it is taken back.
 type tentativeCharge struct {
 	counter counterKey
 	openCharge
@@ -80,7 +84,7 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 			continue
 		}
 
-		o.id = ReceiptID(call.Hold)
+		o.id = ReceiptID(call.TentativeID)
 		o.until = now.Mono + int64(min(call.Lapse, MaxLapse))
 		store.charges = append(store.charges, tentativeCharge{counter: c.counterOf(call.Subject), openCharge: o})
 	}
@@ -108,7 +112,7 @@ func (b *tentativeStore) dropFinal(now Instant) {
 }
 
 // dropUpTo forgets the charges that their router has declared final; see [Call.FinalUpTo].
-func (b *tentativeStore) dropUpTo(final HoldID) {
+func (b *tentativeStore) dropUpTo(final TentativeID) {
 	b.charges = slices.DeleteFunc(b.charges, func(t tentativeCharge) bool {
 		return t.id.Hi == final.Hi && t.id.Lo <= final.Lo
 	})
@@ -148,7 +152,7 @@ func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
 	counter := c.counterOf(call.Subject)
 	records := s.tentativeCharges()
 	recordAt := slices.IndexFunc(records, func(t tentativeCharge) bool {
-		return t.id == ReceiptID(call.Hold) && t.counter == counter
+		return t.id == ReceiptID(call.TentativeID) && t.counter == counter
 	})
 	receiptAt := s.receipts.indexOf(counter, call.Receipt)
 

@@ -12,7 +12,7 @@ const testLapse = 100 * time.Millisecond
 func tentative(op limiter.Op, l *limiter.Limit, number uint64, cost int64) *limiter.Call {
 	call := callOf(op, testSubject, l, cost)
 	call.Tentative = true
-	call.Hold = limiter.HoldID{Lo: number}
+	call.TentativeID = limiter.TentativeID{Lo: number}
 	call.Lapse = testLapse
 	return call
 }

@@ -83,6 +83,7 @@ func TestThresholds(t *testing.T) {
 	withID := takes(100, 50)
 	soft := takes(100, 75)
 	reconciled.Purpose = limiter.ForReconcile
+	reconciled.Number = limiter.BatchNumber{Place: 1}
 	withID.ID = limiter.CallID{Lo: 1}
 	soft.Charges[0].Limit.Soft = true
 	soft.Charges[0].Limit.NotifyAt[3] = 200

@@ -56,7 +56,7 @@ func (c *Call) validateUpdate(results int) error {
 
 // update runs an Update. A numbered [ForReconcile] call is applied only once.
 func (s *shard) update(now Instant, partition uint, call *Call, results []Result) error {
-	if call.Purpose != ForReconcile || BatchNumberOf(call.Hold).IsZero() {
+	if call.Purpose != ForReconcile || call.Number.IsZero() {
 		return s.updateCounter(now, call, results)
 	}
 

@@ -93,7 +93,7 @@ func TestANumberedUpdateIsAppliedOnce(t *testing.T) {
 	call := limiter.NewUpdate(limiter.OriginRedis, counterKey, []keyspace.CounterOp{{Kind: keyspace.OpMerge, Value: 5}})
 	call.Purpose = limiter.ForReconcile
 	for _, number := range []uint64{64, 64, 65, 128, 64} {
-		call.Hold = limiter.HoldID{Hi: 7, Lo: number}
+		call.Number = limiter.BatchNumber{Sequence: 7, Batch: number / limiter.BatchPlaces, Place: number % limiter.BatchPlaces}
 		testkit.Must(t, table.Do(counterNow, &call, make([]limiter.Result, 1)))
 	}
 	if got := readCounter(t, table, counterNow).Value; got != 15 {

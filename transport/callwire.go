@@ -104,6 +104,33 @@ func hasReceipt(call *limiter.Call) bool {
 	return call.Op == limiter.Settle || call.Receipt != limiter.ReceiptID{}
 }
 
+// sharedField is the two words that follow the subject of a Hold, Confirm, Occupy, Cancel or Refund. They
+// have the call's TentativeID, its Number or its Hold. Only the end of the call tells which.
+type sharedField = struct{ Hi, Lo uint64 }
+
+func packSharedField(call *limiter.Call) sharedField {
+	switch {
+	case call.Tentative:
+		return call.TentativeID
+	case call.NeedsNumber():
+		return call.Number.Pack()
+	default:
+		return call.Hold
+	}
+}
+
+// unpackSharedField reverses packSharedField, once the rest of call is decoded.
+func unpackSharedField(call *limiter.Call, shared sharedField) {
+	switch {
+	case call.Tentative:
+		// The trailer has the TentativeID too.
+	case call.NeedsNumber():
+		call.Number = limiter.UnpackBatchNumber(shared)
+	default:
+		call.Hold = shared
+	}
+}
+
 // appendCall appends the fields of a call that precede its optional end.
 func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	if n := len(call.Charges); n == 0 || n > limiter.MaxCharges {
@@ -123,8 +150,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 		return appendProgram(b, call.Program)
 	}
 	if call.Op.OfHold() || call.Op == limiter.Refund {
-		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
-		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
+		shared := packSharedField(call)
+		b = binary.LittleEndian.AppendUint64(b, shared.Hi)
+		b = binary.LittleEndian.AppendUint64(b, shared.Lo)
 	}
 	if call.Op.OfLease() || call.Op == limiter.Refund {
 		b = binary.LittleEndian.AppendUint64(b, call.Lease.Hi)
@@ -186,7 +214,8 @@ func (s *callBuffer) decode(body []byte, limits *limiter.LimitReader) bool {
 	s.call.Recheck = false
 	s.call.Reserve = false
 	s.call.Tentative = false
-	s.call.FinalUpTo = limiter.HoldID{}
+	s.call.TentativeID = limiter.TentativeID{}
+	s.call.FinalUpTo = limiter.TentativeID{}
 	s.call.Stamp = nil
 
 	s.call.Subject = limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}
@@ -197,13 +226,15 @@ func (s *callBuffer) decode(body []byte, limits *limiter.LimitReader) bool {
 		return s.decodeProgram(&d, s.call.Subject)
 	}
 	s.call.Hold = limiter.HoldID{}
+	s.call.Number = limiter.BatchNumber{}
 	s.call.Lapse = 0
 	s.call.Counter = nil
 	s.call.Program = nil
 	s.call.Receipt = limiter.ReceiptID{}
 	s.call.Charged = 0
+	var shared sharedField
 	if s.call.Op.OfHold() || s.call.Op == limiter.Refund {
-		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
+		shared = sharedField{Hi: d.Uint64(), Lo: d.Uint64()}
 	}
 	s.call.Lease = limiter.LeaseID{}
 	s.call.TTL = 0
@@ -243,7 +274,11 @@ func (s *callBuffer) decode(body []byte, limits *limiter.LimitReader) bool {
 	if op&flagLoan != 0 && !decodeLoan(&d, &s.call.Loan) {
 		return false
 	}
-	return s.decodePurpose(&d)
+	if !s.decodePurpose(&d) {
+		return false
+	}
+	unpackSharedField(&s.call, shared)
+	return true
 }
 
 // decodePurpose reads the optional end of a call: its purpose, origin, ID, priorities, trailer and group. It

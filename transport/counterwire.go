@@ -11,13 +11,14 @@ import (
 	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
-// An Update has no charges on the wire. Its subject is followed by its Hold (two uvarints), the
+// An Update has no charges on the wire. Its subject is followed by its packed Number (two uvarints), the
 // number of its operations (uint8) and the operations. The flags of an operation
 // may be marked with codec.AppendFlagged. Its database (uint8) then follows them.
 
 func appendUpdate(b []byte, call *limiter.Call) []byte {
-	b = binary.AppendUvarint(b, call.Hold.Hi)
-	b = binary.AppendUvarint(b, call.Hold.Lo)
+	number := call.Number.Pack()
+	b = binary.AppendUvarint(b, number.Hi)
+	b = binary.AppendUvarint(b, number.Lo)
 	b = append(b, byte(len(call.Counter)))
 	for i := range call.Counter {
 		op := &call.Counter[i]
@@ -37,7 +38,7 @@ func appendUpdate(b []byte, call *limiter.Call) []byte {
 // decodeUpdate reads the fields after the subject of an Update, and reports whether they are
 // valid.
 func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool {
-	hold := limiter.HoldID{Hi: d.Uvarint(), Lo: d.Uvarint()}
+	number := limiter.UnpackBatchNumber(struct{ Hi, Lo uint64 }{Hi: d.Uvarint(), Lo: d.Uvarint()})
 	n := int(d.Uint8())
 	if n == 0 || n > limiter.MaxCounterOps {
 		return false
@@ -64,7 +65,7 @@ func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool
 		}
 	}
 	s.call = limiter.NewUpdate(limiter.OriginRedis, subject, s.ops)
-	s.call.Hold = hold
+	s.call.Number = number
 	return s.decodePurpose(d)
 }
 

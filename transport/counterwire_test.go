@@ -16,7 +16,7 @@ func sampleUpdate() *limiter.Call {
 		{Kind: keyspace.OpGet},
 	})
 	c.Purpose = limiter.ForReconcile
-	c.Hold = limiter.HoldID{Hi: math.MaxUint64, Lo: 9}
+	c.Number = limiter.BatchNumber{Sequence: math.MaxUint64, Place: 9}
 	return &c
 }
 
@@ -33,7 +33,7 @@ func TestUpdateOnTheWire(t *testing.T) {
 			t.Errorf("accepted the first %d of %d bytes", n, len(body))
 		}
 	}
-	if !space.decode(encoded(t, call(1, 2)), new(limiter.LimitReader)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
+	if !space.decode(encoded(t, call(1, 2)), new(limiter.LimitReader)) || space.call.Counter != nil || !space.call.Number.IsZero() {
 		t.Errorf("the next call is %+v", space.call)
 	}
 	want.Counter[1].Kind = keyspace.OpMerge + 1

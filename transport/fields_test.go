@@ -44,7 +44,7 @@ func TestEveryFieldOfACallReachesAPeer(t *testing.T) {
 		Files: "transport/callwire.go",
 		Samples: []limiter.Call{
 			filledCall(limiter.Take, "Stamp"),
-			filledCall(limiter.Take, "Tentative", "Hold", "Lapse"),
+			filledCall(limiter.Take, "Tentative", "TentativeID", "Lapse"),
 			filledCall(limiter.Take, "FinalUpTo"),
 			filledCall(limiter.Take, "Reserve"),
 			filledCall(limiter.Peek, "Recheck", "Stamp"),
@@ -53,15 +53,18 @@ func TestEveryFieldOfACallReachesAPeer(t *testing.T) {
 			filledCall(limiter.Confirm, "Hold", "Recheck", "Stamp"),
 			filledCall(limiter.Cancel, "Hold"),
 			filledCall(limiter.Acquire, "Lease", "TTL", "Stamp"),
-			filledCall(limiter.Acquire, "Lease", "TTL", "Tentative", "Hold", "Lapse"),
+			filledCall(limiter.Acquire, "Lease", "TTL", "Tentative", "TentativeID", "Lapse"),
 			filledCall(limiter.Renew, "Lease", "TTL"),
 			filledCall(limiter.Release, "Lease"),
 			filledCall(limiter.Occupy, "Hold", "Lease", "TTL", "Recheck", "Stamp"),
 			filledCall(limiter.Settle, "Charged", "Stamp"),
 			filledCall(limiter.Refund, "Hold", "Lease", "Stamp"),
-			filledCall(limiter.Refund, "Tentative", "Hold", "Lapse", "Lease"),
+			filledCall(limiter.Refund, "Tentative", "TentativeID", "Lapse", "Lease"),
 			filledCall(limiter.Pause, "TTL"),
 			filledCall(limiter.Adjust, "Stamp"),
+			reconciled(filledCall(limiter.Confirm, "Number", "Stamp")),
+			reconciled(filledCall(limiter.Occupy, "Number", "Lease", "TTL")),
+			reconciled(filledCall(limiter.Refund, "Number", "Lease")),
 			filledUpdate(),
 			filledExecute(),
 		},
@@ -92,7 +95,10 @@ func TestEveryFieldOfACallReachesAPeer(t *testing.T) {
 }
 
 // occasionalFields are those that only some operations have, or that exclude each other in the trailer.
-var occasionalFields = []string{"Hold", "Lapse", "Lease", "TTL", "Charged", "Counter", "Program", "Tentative", "FinalUpTo", "Recheck", "Reserve", "Stamp"}
+var occasionalFields = []string{
+	"Hold", "Lapse", "Lease", "TTL", "Charged", "Counter", "Program",
+	"Tentative", "TentativeID", "Number", "FinalUpTo", "Recheck", "Reserve", "Stamp",
+}
 
 // filledCall returns a call that has the named occasionalFields, and all other fields.
 func filledCall(op limiter.Op, has ...string) limiter.Call {
@@ -111,11 +117,16 @@ func filledCall(op limiter.Op, has ...string) limiter.Call {
 	return call
 }
 
+func reconciled(call limiter.Call) limiter.Call {
+	call.Purpose = limiter.ForReconcile
+	return call
+}
+
 func filledUpdate() limiter.Call {
 	filled := fieldtest.Filled[limiter.Call]()
 	filled.Counter[0].Flags = keyspace.OpFlags(1)
 	call := limiter.NewUpdate(limiter.OriginEnvoy, filled.Subject, filled.Counter)
-	call.Hold = filled.Hold
+	call.Number = filled.Number
 	call.Purpose = limiter.ForReconcile
 	limiter.SetCounterGroup(&call, filled.Charges[0].Group, nil)
 	return call

@@ -10,7 +10,7 @@ import (
 )
 
 // flagTrailer is set in the purpose byte if the call ends with a trailer: a byte of the flags below,
-// and at most one of the stamp, the hold and lapse of a tentative call, and FinalUpTo.
+// and at most one of the stamp, the ID and lapse of a tentative call, and FinalUpTo.
 const flagTrailer = 0x04
 
 const (
@@ -75,8 +75,8 @@ func hasTrailer(call *limiter.Call) bool {
 func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 	if call.Tentative {
 		b = append(b, trailerTentative)
-		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
-		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
+		b = binary.LittleEndian.AppendUint64(b, call.TentativeID.Hi)
+		b = binary.LittleEndian.AppendUint64(b, call.TentativeID.Lo)
 		return binary.AppendUvarint(b, uint64(call.Lapse)), nil
 	}
 	if call.Reserve && call.Stamp == nil {
@@ -145,12 +145,12 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 	flags := d.Uint8()
 	if flags&trailerTentative != 0 {
 		s.call.Tentative = true
-		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
+		s.call.TentativeID = limiter.TentativeID{Hi: d.Uint64(), Lo: d.Uint64()}
 		s.call.Lapse = time.Duration(min(d.Uvarint(), uint64(limiter.MaxLapse)))
 		return flags == trailerTentative
 	}
 	if flags&trailerFinal != 0 {
-		s.call.FinalUpTo = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uvarint()}
+		s.call.FinalUpTo = limiter.TentativeID{Hi: d.Uint64(), Lo: d.Uvarint()}
 		return flags == trailerFinal && s.call.FinalUpTo.Lo != 0
 	}
 	if flags == trailerReserve && s.call.Op == limiter.Take {

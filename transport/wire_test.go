@@ -178,7 +178,8 @@ func TestLapseIsBounded(t *testing.T) {
 
 // sameCall compares all but zones, of which it compares the names.
 func sameCall(a, b *limiter.Call) bool {
-	if a.Op != b.Op || a.Hold != b.Hold || a.Lapse != b.Lapse || a.Lease != b.Lease || a.TTL != b.TTL || a.Patient != b.Patient || a.Conserve != b.Conserve ||
+	if a.Op != b.Op || a.Hold != b.Hold || a.Number != b.Number || a.TentativeID != b.TentativeID ||
+		a.Lapse != b.Lapse || a.Lease != b.Lease || a.TTL != b.TTL || a.Patient != b.Patient || a.Conserve != b.Conserve ||
 		!slices.Equal(a.Counter, b.Counter) || a.Loan != b.Loan || a.Receipt != b.Receipt || a.Charged != b.Charged || a.Subject != b.Subject || len(a.Charges) != len(b.Charges) {
 		return false
 	}

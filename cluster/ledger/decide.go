@@ -178,7 +178,7 @@ func (d *draft) askTable(call *limiter.Call, attempt limiter.Attempt) error {
 }
 
 func (d *draft) peekCall() limiter.Call {
-	return limiter.Call{Op: limiter.Peek, Subject: d.call.Subject, Charges: d.call.Charges}
+	return limiter.NewPeek(d.call.Subject, d.call.Charges)
 }
 
 // peek fills the results without changing anything.

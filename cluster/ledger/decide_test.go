@@ -74,7 +74,7 @@ func (d *desk) attempt(cost int64) *limiter.Call {
 func (d *desk) shared(c *limiter.Call) *limiter.Call {
 	c.Op = limiter.Confirm
 	c.Purpose = limiter.ForReconcile
-	c.Hold = limiter.HoldID{Hi: c.Stamp.Ticket.Slot}
+	c.Number = limiter.BatchNumber{Sequence: c.Stamp.Ticket.Slot}
 	c.Stamp.Ticket = limiter.Ticket{}
 	return c
 }

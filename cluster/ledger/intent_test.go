@@ -103,6 +103,8 @@ func TestStalledConfirmationIsDeniedBeyondTheLimit(t *testing.T) {
 		confirmation.Hold = limiter.HoldID{Hi: 1}
 		completion := *confirmation
 		completion.Purpose = limiter.ForReconcile
+		completion.Hold = limiter.HoldID{}
+		completion.Number = limiter.BatchNumber{Sequence: 1}
 		d.do(d.call(limiter.Take, others), &completion)
 
 		confirmation.Recheck = true

@@ -36,7 +36,7 @@ func TestShareChargedBeforeAnUpgradeCountsOnce(t *testing.T) {
 		d.wantUsed(5)
 	}
 
-	usage.Hold.Lo++ // another call of the same batch
+	usage.Number.Place++ // another call of the same batch
 	d.do(usage, usage)
 	d.wantUsed(10)
 }

@@ -85,7 +85,7 @@ func (d *draft) ticket() limiter.Ticket {
 	if d.stamp.Ticket != (limiter.Ticket{}) || !d.isReconciled() {
 		return d.stamp.Ticket
 	}
-	number := limiter.BatchNumberOf(d.call.Hold)
+	number := d.call.Number
 	if number.IsZero() {
 		return limiter.Ticket{}
 	}

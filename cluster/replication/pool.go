@@ -60,7 +60,7 @@ func (o *Owner) spendPool(r *routing, p int, decision *ownership.Decision, call 
 	var left []limiter.Result
 	if decision.HasCopy {
 		left = make([]limiter.Result, len(results))
-		peek := limiter.Call{Op: limiter.Peek, Subject: call.Subject, Charges: call.Charges}
+		peek := limiter.NewPeek(call.Subject, call.Charges)
 		if err := d.estimate(p, &peek, left); err != nil {
 			return err
 		}

@@ -175,7 +175,7 @@ type transaction struct {
 	joint   joint
 
 	// tentativeID identifies the request's tentative charges.
-	tentativeID limiter.HoldID
+	tentativeID limiter.TentativeID
 	// unanswered holds the asks whose tentative charge or its refund has failed. Their owners may have
 	// the charge, so these asks are not sent again, and their failure modes decide them.
 	unanswered []*Ask
@@ -219,7 +219,7 @@ func (t *transaction) decideEach(asks []*Ask, op limiter.Op, deadline time.Time)
 	t.fallBack(op, failed...)
 
 	for _, a := range asks {
-		a.Call.FinalUpTo = limiter.HoldID{}
+		a.Call.FinalUpTo = limiter.TentativeID{}
 		mayHaveCounted := a.Err != nil || a.Admitted()
 		a.Taken = op == t.op && mayHaveCounted
 	}

@@ -119,7 +119,7 @@ func (s *script) all(ctx context.Context, op limiter.Op) []Ask {
 		asks[i].Results[0] = limiter.Result{Allowed: s.mode, Source: limiter.SourceShare}
 	})
 	for i := range asks {
-		if c := asks[i].Call; c.Op != op || c.Hold != (limiter.HoldID{}) || c.Lapse != 0 {
+		if c := asks[i].Call; c.Op != op || c.Hold != (limiter.HoldID{}) || c.TentativeID != (limiter.TentativeID{}) || c.Lapse != 0 {
 			s.t.Errorf("call %d came back as %+v", i, *c)
 		}
 	}

@@ -97,7 +97,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 	jobs := make([]limiter.Job, len(asks))
 	for i, a := range asks {
 		a.Call.Tentative = true
-		a.Call.Hold = t.tentativeID
+		a.Call.TentativeID = t.tentativeID
 		a.Call.Lapse = lapse
 		jobs[i] = limiter.Job{Call: a.Call, Results: a.Results}
 	}
@@ -110,7 +110,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 	taken = asks[:0]
 	for i, a := range asks {
 		a.Call.Tentative = false
-		a.Call.Hold = limiter.HoldID{}
+		a.Call.TentativeID = limiter.TentativeID{}
 		a.Call.Lapse = 0
 
 		switch err := jobs[i].Err; {
@@ -175,13 +175,13 @@ func (t *transaction) takeBack(taken []*Ask) {
 // refundOf returns the call that takes back the tentative charge of a.
 func (t *transaction) refundOf(a *Ask) *limiter.Call {
 	refund := &limiter.Call{
-		Op:        limiter.Refund,
-		Tentative: true,
-		Hold:      t.tentativeID,
-		Subject:   a.Call.Subject,
-		Charges:   slices.Clone(a.Call.Charges),
-		Lease:     a.Call.Lease,
-		Receipt:   a.Call.Receipt,
+		Op:          limiter.Refund,
+		Tentative:   true,
+		TentativeID: t.tentativeID,
+		Subject:     a.Call.Subject,
+		Charges:     slices.Clone(a.Call.Charges),
+		Lease:       a.Call.Lease,
+		Receipt:     a.Call.Receipt,
 	}
 
 	age := time.Duration(t.router.clock.Now().Mono - t.began.Mono)

@@ -83,7 +83,7 @@ func peekOf(call *limiter.Call) *limiter.Call {
 		get.Charges = call.Charges[:1] // the share keeps the answer in the room of their group
 		return get
 	}
-	peek := &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
+	peek := new(limiter.NewEstimate(call.Subject, call.Charges))
 	if call.Op == limiter.Execute {
 		peek.Op = limiter.Execute
 		peek.Program = &keyspace.Program{Keys: call.Program.Keys}

@@ -7,7 +7,7 @@ import (
 
 func (t *transaction) checkInvariants() {
 	if len(t.unanswered) > 0 {
-		invariants.Check(t.tentativeID != limiter.HoldID{}, "transaction: only tentative charges leave asks unanswered")
+		invariants.Check(t.tentativeID != limiter.TentativeID{}, "transaction: only tentative charges leave asks unanswered")
 	}
 	for _, call := range t.stamped {
 		invariants.Check(call.Stamp != nil, "transaction: a stamped call keeps its stamp")

@@ -12,22 +12,21 @@ import (
 // undecided tracks the requests that may still take back tentative charges. The calls that a router
 // makes near a limit tell the owner which have ended, so that a denial seldom has to wait for them.
 //
-// The Hi of a request's ID identifies the router, and Lo counts its requests. The zero value is ready
-// for use.
+// The zero value is ready for use.
 //
 // Invariant: open is strictly ascending, and its numbers are between 1 and latest.Lo.
 type undecided struct {
 	mu     sync.Mutex
-	latest limiter.HoldID // the ID of the request that began last
-	open   []uint64       // the Lo of each request that has not ended
+	latest limiter.TentativeID // the ID of the request that began last
+	open   []uint64            // the Lo of each request that has not ended
 }
 
 // begin returns the ID for a new request's tentative charges. The caller must pass it to end.
-func (u *undecided) begin() limiter.HoldID {
+func (u *undecided) begin() limiter.TentativeID {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.latest.Lo == 0 {
-		u.latest.Hi = token.RandomID[limiter.HoldID]().Hi
+		u.latest.Hi = token.RandomID[limiter.TentativeID]().Hi
 	}
 	u.latest.Lo++
 	u.open = append(u.open, u.latest.Lo)
@@ -38,7 +37,7 @@ func (u *undecided) begin() limiter.HoldID {
 }
 
 // end records that a request will take back no more charges.
-func (u *undecided) end(id limiter.HoldID) {
+func (u *undecided) end(id limiter.TentativeID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if i, found := slices.BinarySearch(u.open, id.Lo); found {
@@ -47,11 +46,11 @@ func (u *undecided) end(id limiter.HoldID) {
 }
 
 // finalUpTo returns the ID up to which all requests have ended. It is zero before the first begins.
-func (u *undecided) finalUpTo() limiter.HoldID {
+func (u *undecided) finalUpTo() limiter.TentativeID {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.open) == 0 {
 		return u.latest
 	}
-	return limiter.HoldID{Hi: u.latest.Hi, Lo: u.open[0] - 1}
+	return limiter.TentativeID{Hi: u.latest.Hi, Lo: u.open[0] - 1}
 }

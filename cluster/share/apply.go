@@ -30,6 +30,7 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 		results := make([]limiter.Result, len(u.Charges))
 		if err := table.Do(now, &u.Call, results); err != nil {
 			// The counters have just been handed off, or the table is full. The next pass sends the call.
+			u.Hold = limiter.HoldID{} // a reconciled call has a number instead
 			l.countLocked(subject, false, 1)
 			l.unapplied = append(l.unapplied, u)
 			cluster.Signal(l.wake)

@@ -23,7 +23,7 @@ func (l *pendingUsage) checkInvariantsLocked(subject limiter.Subject) {
 
 func (o *outbox) checkInvariants() {
 	for _, u := range o.unanswered {
-		invariants.Check(u.Hold != limiter.HoldID{}, "outbox: an unanswered call has a number")
+		invariants.Check(!u.Number.IsZero(), "outbox: an unanswered call has a number")
 		invariants.Check(o.blocked[u.sequence], "outbox: the sequence of an unanswered call is blocked")
 		invariants.Check(len(u.lifetimes) == len(u.Charges), "outbox: a call has a lifetime for each charge")
 	}

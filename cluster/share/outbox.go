@@ -100,5 +100,5 @@ func (o *outbox) drain() (calls []*usageCall) {
 // number gives u the next place of seq in a batch.
 func (u *usageCall) number(batch Batch, seq Sequence) {
 	u.sequence = seq
-	u.Hold = batch.Next(seq).ToHold()
+	u.Number = batch.Next(seq)
 }

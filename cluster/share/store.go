@@ -54,8 +54,8 @@ type takenUsage struct {
 	// at is the Instant.Wall at which the calls were made. The same account and time give the same calls.
 	at       int64
 	sequence Sequence
-	// numbers has the Hold of each call, and open counts the calls that are not done.
-	numbers []limiter.HoldID
+	// numbers has the Number of each call, and open counts the calls that are not done.
+	numbers []limiter.BatchNumber
 	open    int
 	stored  bool
 }
@@ -114,7 +114,7 @@ func (s *Share) restoreCallsLocked(t *takenUsage) {
 	for i, u := range calls {
 		u.from = t
 		u.sequence = t.sequence
-		u.Hold = t.numbers[i]
+		u.Number = t.numbers[i]
 		l.countLocked(t.subject, u.Conserve, 1)
 		s.outbox.keep(u)
 	}
@@ -130,7 +130,7 @@ func (s *Share) noteNumbered(ctx context.Context, calls []*usageCall) {
 	l.mu.Lock()
 	for _, u := range calls {
 		u.from.sequence = u.sequence
-		u.from.numbers = append(u.from.numbers, u.Hold)
+		u.from.numbers = append(u.from.numbers, u.Number)
 	}
 	for _, u := range calls {
 		if l.store.accounts[u.Subject] {

@@ -21,7 +21,12 @@ func accountKey(subject limiter.Subject) string {
 
 // key returns the key of the record of t, which must have numbers.
 func (t *takenUsage) key() string {
-	return string(codec.AppendWords([]byte("n"), t.numbers[0].Hi, t.numbers[0].Lo))
+	return string(appendBatchNumber([]byte("n"), t.numbers[0]))
+}
+
+func appendBatchNumber(b []byte, n limiter.BatchNumber) []byte {
+	words := n.Pack()
+	return codec.AppendWords(b, words.Hi, words.Lo)
 }
 
 // encode returns the record of t. It returns nil if a limit has no encoding, and so could not be sent either.
@@ -30,7 +35,7 @@ func (st *usageStore) encode(t *takenUsage) []byte {
 	b := codec.AppendWords([]byte{recordFormat}, t.subject.Hi, t.subject.Lo)
 	b = codec.AppendVarints(b, t.at, int64(t.sequence), int64(len(t.numbers)))
 	for _, n := range t.numbers {
-		b = codec.AppendWords(b, n.Hi, n.Lo)
+		b = appendBatchNumber(b, n)
 	}
 
 	b = append(b, codec.FlagIf(a.conserve, 1), codec.FlagIf(a.counter != nil, 1), byte(a.group.origin))
@@ -75,7 +80,7 @@ func (st *usageStore) decode(record []byte) (t *takenUsage, ok bool) {
 
 	t = &takenUsage{subject: readID(r), at: r.Varint(), sequence: Sequence(readNumber(r, math.MaxUint16))}
 	for range readLength(r) {
-		t.numbers = append(t.numbers, readID(r))
+		t.numbers = append(t.numbers, limiter.UnpackBatchNumber(readID(r)))
 	}
 
 	a := &t.account

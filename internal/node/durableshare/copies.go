@@ -7,15 +7,10 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// estimateOf returns a peek that any copy may answer.
-func estimateOf(call *limiter.Call) *limiter.Call {
-	return &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
-}
-
 // peekLocal peeks at this node's copy of call's counters. It returns nil if there is none.
 func (s *Share) peekLocal(call *limiter.Call) []limiter.Result {
 	left := make([]limiter.Result, len(call.Charges))
-	if _, err := s.o.Owner.Do(estimateOf(call), left); err != nil {
+	if _, err := s.o.Owner.Do(new(limiter.NewEstimate(call.Subject, call.Charges)), left); err != nil {
 		return nil
 	}
 	return left
@@ -28,7 +23,7 @@ func (s *Share) peekCopies(ctx context.Context, call *limiter.Call) []limiter.Re
 	defer cancel()
 	own := s.peekLocal(call)
 	lowest := make([]limiter.Result, len(call.Charges))
-	if s.o.Router.Do(ctx, estimateOf(call), lowest) != nil {
+	if s.o.Router.Do(ctx, new(limiter.NewEstimate(call.Subject, call.Charges)), lowest) != nil {
 		return own
 	}
 	for i, other := range own {

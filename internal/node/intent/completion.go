@@ -91,8 +91,7 @@ func (c *Completion) applyRest() {
 		}
 		call.Purpose = limiter.ForReconcile
 		if call.Op == limiter.Confirm {
-			number := limiter.BatchNumber{Sequence: call.Stamp.Ticket.Slot + call.Stamp.Ticket.Number} // any that is unused
-			call.Hold = number.ToHold()
+			call.Number = limiter.BatchNumber{Sequence: call.Stamp.Ticket.Slot + call.Stamp.Ticket.Number} // any that is unused
 		}
 		c.sendWithIntent(&call)
 	}

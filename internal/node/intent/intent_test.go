@@ -35,7 +35,7 @@ func TestEveryFieldOfAStoredCallIsInAnIntent(t *testing.T) {
 			return calls[0], nil
 		},
 		Exceptions: map[string]string{
-			"Hold":     "the check's hold has lapsed when its intent is due",
+			"Number":   "a completion numbers a Confirm when it sends it",
 			"Lease":    "an intent has only durable limits, which have no slots",
 			"Conserve": "an intent has only durable limits, which always need an owner with a majority",
 		},

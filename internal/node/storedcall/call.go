@@ -33,7 +33,7 @@ func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 		flags |= codec.FlagIf(c.Stamp.Listing != limiter.Listing{}, flagListing)
 	}
 	b = append(b, byte(c.Op), flags)
-	for _, pair := range [...]id{c.Subject, c.ID, c.Receipt, c.Lease, c.Hold} {
+	for _, pair := range [...]id{c.Subject, c.ID, c.Receipt, c.Lease, c.Number.Pack()} {
 		b = appendID(b, pair)
 	}
 	b = binary.AppendVarint(b, c.Charged)
@@ -68,7 +68,8 @@ func Read(r *codec.Reader) limiter.Call {
 	flags := r.Uint8()
 	c := limiter.Call{
 		Op: op, Conserve: flags&flagConserve != 0,
-		Subject: readID(r), ID: readID(r), Receipt: readID(r), Lease: readID(r), Hold: readID(r), Charged: r.Varint(),
+		Subject: readID(r), ID: readID(r), Receipt: readID(r), Lease: readID(r),
+		Number: limiter.UnpackBatchNumber(readID(r)), Charged: r.Varint(),
 	}
 	var group uint32 // not stored, because the stamp names the policy
 	if flags&flagStamp != 0 {

@@ -40,6 +40,8 @@ func TestEveryFieldOfACallIsStored(t *testing.T) {
 			"Counter":            otherOperation,
 			"Program":            otherOperation,
 			"Tentative":          otherOperation,
+			"TentativeID":        otherOperation,
+			"Hold":               "a stored Confirm is reconciled, and so has a Number instead",
 			"FinalUpTo":          otherOperation,
 			"Stamp.Adjustment":   otherOperation,
 			"Recheck":            deniesNothing,

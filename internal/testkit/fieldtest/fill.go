@@ -39,6 +39,8 @@ func (f *filler) fill(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case v.Type() == limitType:
 		v.Set(reflect.ValueOf(limiter.Limit{Algorithm: limiter.FixedWindow, Count: f.count, Period: time.Hour}))
+	case v.Type() == reflect.TypeFor[limiter.BatchNumber](): // its Place is bounded
+		v.Set(reflect.ValueOf(limiter.BatchNumber{Sequence: uint64(f.count), Batch: 2, Place: 3}))
 	case v.Type() == zoneType:
 		zone, _ := time.LoadLocation("Asia/Tokyo") // package limiter embeds the zones
 		v.Set(reflect.ValueOf(zone))

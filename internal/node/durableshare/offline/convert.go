@@ -32,7 +32,7 @@ func (m *Machine) convertEntry(now limiter.Instant, key, value *codec.Reader) {
 	call := &limiter.Call{Subject: readPair(key)}
 	id := readPair(key)
 	flags := value.Uint8()
-	number := readPair(value)
+	number := limiter.UnpackBatchNumber(readPair(value))
 	if flags&oldHasReceipt != 0 {
 		call.Receipt = id
 	}
@@ -55,7 +55,7 @@ func (m *Machine) convertEntry(now limiter.Instant, key, value *codec.Reader) {
 	}
 	if flags&oldDelivered == 0 {
 		check := m.newEntry(limiter.Confirm, call, now.Wall)
-		check.call.Hold = number
+		check.call.Number = number
 		check.usage = estimates
 		m.submit(check)
 	}

@@ -97,7 +97,7 @@ func (m *Machine) number(box *outbox, seq share.Sequence) {
 	for _, e := range front(&box.checks, share.SequenceCalls) {
 		// Voids go first, or the count would have a check twice for a moment, and could cross a threshold.
 		if m.voidsOf[e.call.Subject] == 0 {
-			e.call.Hold = batch.Next(seq).ToHold()
+			e.call.Number = batch.Next(seq)
 			deleteIf(m.mergeable, e.call.Subject, e)
 			m.save(e)
 		}

@@ -14,7 +14,7 @@ type usage struct{ units, end int64 }
 // entry is a call for an owner: a Confirm for a check, a Settle, or a Refund for a void.
 type entry struct {
 	serial uint64
-	// call has a Hold once it is numbered, and must not change afterwards. It has no Stamp if an
+	// call must not change once it has a Number. It has no Stamp if an
 	// earlier release has stored it.
 	call limiter.Call
 	// usage is what each charge takes from the share.
@@ -163,7 +163,7 @@ func (m *Machine) enqueue(e *entry) {
 		e.queue = &box.voids
 	case e.call.Op == limiter.Settle:
 		e.queue = &box.settlements
-	case e.call.Hold != limiter.HoldID{}:
+	case !e.call.Number.IsZero():
 		e.queue = &box.numbered
 	default:
 		e.queue = &box.checks

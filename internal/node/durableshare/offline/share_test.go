@@ -351,7 +351,7 @@ func TestRecordsOfEarlierReleases(t *testing.T) {
 	deliver := func(receipt, number uint64, cost int64) {
 		call := callFor(limiter.Confirm, cost)
 		call.Purpose = limiter.ForReconcile
-		call.Hold = limiter.HoldID{Hi: number, Lo: number}
+		call.Number = limiter.UnpackBatchNumber(struct{ Hi, Lo uint64 }{number, number})
 		call.Receipt = limiter.ReceiptID{Hi: receipt, Lo: receipt}
 		s.atOwner(call)
 	}
