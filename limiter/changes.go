@@ -189,7 +189,7 @@ func (s *shard) forgetOthers(c *otherChanges, match func(lo uint64) bool) {
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return match(s.lo) })
 	c.ids = slices.DeleteFunc(c.ids, func(key slotKey) bool { return match(key.lo) })
 	maps.DeleteFunc(c.batches, func(key batchKey, _ struct{}) bool {
-		b := s.findBatch(key)
+		b := s.batches.find(key)
 		return b == nil || match(b.lo)
 	})
 }
@@ -254,7 +254,7 @@ func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint
 	}
 
 	for key := range c.batches {
-		if b := s.findBatch(key); b != nil {
+		if b := s.batches.find(key); b != nil {
 			p := snapshotOf(b.lo)
 			p.batches = append(p.batches, *b)
 		}

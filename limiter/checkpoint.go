@@ -60,7 +60,7 @@ func (t *Table) DepositExcept(now Instant, partition int, state []byte, skip fun
 	p.charges = slices.DeleteFunc(p.charges, func(c counterCharges) bool { return skip(c.lo) })
 	p.values = slices.DeleteFunc(p.values, func(v keyedValue) bool { return skip(v.key.Lo) })
 
-	s.intersectConserved(uint(partition), p)
+	s.batches.intersectConserved(uint(partition), p)
 	s.merge(now, uint(partition), p)
 	return nil
 }

@@ -52,7 +52,7 @@ func (s *shard) discard(match func(lo uint64) bool) {
 		}
 	}
 	s.discardIDs(match)
-	s.dropBatches(func(b batchRecord) bool { return match(b.lo) })
+	s.batches.deleteFunc(func(b batchRecord) bool { return match(b.lo) })
 
 	if invariants.Enabled {
 		s.checkInvariants()

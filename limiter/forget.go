@@ -267,7 +267,7 @@ func (s *shard) forgetSlot(i int) (freed int) {
 	}
 
 	// Refunding an earlier charge must not remove units from the key's next counter.
-	s.resetTentative(counter)
+	s.tentative.reset(counter)
 	if s.receipts != nil && len(s.receipts.open[counter]) > 0 {
 		freed += len(s.receipts.open[counter])
 		s.dropOpenCharges(counter)

@@ -60,7 +60,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	// If the partition is open here too, either side's count of a key may lose the merge. So a
 	// conserved call counts as charged only if both sides have recorded it.
 	if t.Has(partition) {
-		s.intersectConserved(uint(partition), p)
+		s.batches.intersectConserved(uint(partition), p)
 	}
 	s.merge(now, uint(partition), p)
 	t.partitions.set(uint(partition), true)

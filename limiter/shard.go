@@ -39,12 +39,12 @@ type shardFields struct {
 
 	// A simple take of a known key reads none of the following fields, so they are not prefetched.
 
-	receipts  *receiptStore          // nil while there are none
-	holders   *holderStore           // nil while there are no concurrency leases
-	logs      *logSlab               // nil until the first log
-	batches   map[uint][]batchRecord // by partition
-	tentative *tentativeStore        // nil while there are none
-	ids       *idStore               // nil while there are none
+	receipts  *receiptStore   // nil while there are none
+	holders   *holderStore    // nil while there are no concurrency leases
+	logs      *logSlab        // nil until the first log
+	batches   batchStore      // nil until the first reconciled call
+	tentative *tentativeStore // nil while there are none
+	ids       *idStore        // nil while there are none
 	poller    poller
 
 	// These describe the operation that holds mu, and are false between operations.
@@ -89,7 +89,7 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 		// The algorithms know nothing of tentative charges, loans, cooldowns or pauses. Each of
 		// these amends the algorithm's result.
 		if !r.Allowed && s.tentative != nil {
-			s.noteTentative(now, call.Subject, c, q.held, r)
+			s.tentative.markContended(now, call.Subject, c, q.held, r)
 		}
 		if q.held > 0 {
 			delayRetryForLoans(now, open, c, r)
@@ -204,7 +204,7 @@ func (s *shard) takeOne(now Instant, call *Call, results []Result) error {
 	if !r.Allowed {
 		s.notePoller(now, call, c, e, r)
 		if s.tentative != nil {
-			s.noteTentative(now, call.Subject, c, 0, r)
+			s.tentative.markContended(now, call.Subject, c, 0, r)
 		}
 	}
 	s.updateExpiry(e, &q, r)
@@ -302,7 +302,7 @@ func (s *shard) reset(now Instant, call *Call, results []Result) {
 		id := c.counterOf(call.Subject)
 		s.dropHolders(id)
 		s.dropOpenCharges(id)
-		s.resetTentative(id)
+		s.tentative.reset(id)
 		s.changes.addList(id)
 	}
 

@@ -139,7 +139,7 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	if s.receipts != nil {
 		s.packReceipts(now, match, p)
 	}
-	s.packBatches(now, match, p)
+	s.batches.pack(now, match, p)
 	p.ids = s.liveIDs(now, match)
 
 	s.addBases(match)

@@ -122,7 +122,7 @@ func (s *shard) sweep(clock *tableClock, now Instant, from, n int) (dropped, nex
 	dropped += s.sweepReceipts(s.clock)
 	dropped += s.sweepValues(s.clock)
 	s.sweepIDs(s.clock)
-	s.dropBatches(func(b batchRecord) bool { return b.expires <= s.clock.Mono })
+	s.batches.deleteFunc(func(b batchRecord) bool { return b.expires <= s.clock.Mono })
 
 	if s.slots.sparse() {
 		dropped += s.rebuild(s.clock, 0)

@@ -1,9 +1,6 @@
 package limiter
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // A tentative charge is an ordinary one that its request may still take back; see [Call.Tentative].
 // The shard remembers it for its Lapse, for two purposes: to take back exactly its units, and to tell
@@ -12,30 +9,6 @@ import (
 // TentativeID identifies the tentative charges of one request. Hi identifies the router, and Lo counts
 // its requests from 1.
 type TentativeID struct{ Hi, Lo uint64 }
-
-// maxTentative bounds the records of a shard. Beyond it, requests use holds.
-const maxTentative = 1 << 15
-
-// closedFor is how long, in ns, a shard refuses new tentative charges after a call has begun to
-// wait for the existing ones to become final. It is longer than that call sleeps between attempts.
-const closedFor = int64(50 * time.Millisecond)
-
-// tentativeCharge is a tentative call's charge of one counter. Its id is the call's TentativeID, and
-// its cost is 0 once it is taken back.
-type tentativeCharge struct {
-	counter counterKey
-	openCharge
-}
-
-// tentativeStore has a shard's recent tentative charges.
-//
-// Invariant: it has fewer than maxTentative+MaxCharges charges. A call is accepted only below
-// maxTentative, and then adds one charge for each of its limits.
-type tentativeStore struct {
-	charges []tentativeCharge // oldest first
-	// closedUntil is the Instant.Mono before which new charges are refused; see [Table.MayYetFit].
-	closedUntil int64
-}
 
 // takeTentatively runs a tentative Take or Acquire. If it cannot charge the call, it marks all
 // results as Contended, and the router decides the request with holds instead.
@@ -94,30 +67,6 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 	}
 }
 
-// dropFinal forgets the charges whose Lapse has passed. It starts with the oldest, and stops at
-// the first that may still be taken back.
-func (b *tentativeStore) dropFinal(now Instant) {
-	final := 0
-	for final < len(b.charges) && b.charges[final].until <= now.Mono {
-		final++
-	}
-
-	// Moving the other charges to the front lets later appends reuse the array. That is worth
-	// the copy only if it frees a good part of the array.
-	if final >= len(b.charges)/4 {
-		b.charges = slices.Delete(b.charges, 0, final)
-	} else {
-		b.charges = b.charges[final:]
-	}
-}
-
-// dropUpTo forgets the charges that their router has declared final; see [Call.FinalUpTo].
-func (b *tentativeStore) dropUpTo(final TentativeID) {
-	b.charges = slices.DeleteFunc(b.charges, func(t tentativeCharge) bool {
-		return t.id.Hi == final.Hi && t.id.Lo <= final.Lo
-	})
-}
-
 // sweepTentative forgets final charges, and frees a store that is empty and not closed.
 func (s *shard) sweepTentative(now Instant) {
 	if s.tentative == nil {
@@ -127,14 +76,6 @@ func (s *shard) sweepTentative(now Instant) {
 	if len(s.tentative.charges) == 0 && now.Mono >= s.tentative.closedUntil {
 		s.tentative = nil
 	}
-}
-
-// tentativeCharges returns the shard's records, some of which may be final.
-func (s *shard) tentativeCharges() []tentativeCharge {
-	if s.tentative == nil {
-		return nil
-	}
-	return s.tentative.charges
 }
 
 // takeBack runs a tentative Refund.
@@ -150,7 +91,7 @@ func (s *shard) takeBack(now Instant, call *Call, results []Result) {
 // takeBackOne undoes the tentative charge of one counter.
 func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
 	counter := c.counterOf(call.Subject)
-	records := s.tentativeCharges()
+	records := s.tentative.all()
 	recordAt := slices.IndexFunc(records, func(t tentativeCharge) bool {
 		return t.id == ReceiptID(call.TentativeID) && t.counter == counter
 	})
@@ -189,40 +130,6 @@ func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
 	}
 }
 
-// resetTentative sets the cost of a counter's tentative charges to 0, so that taking them back
-// after a Reset does not remove the units of later calls.
-func (s *shard) resetTentative(counter counterKey) {
-	records := s.tentativeCharges()
-	for i := range records {
-		if records[i].counter == counter {
-			records[i].cost = 0
-		}
-	}
-}
-
-// tentativeUnits returns the units of a counter that may still be taken back.
-func (s *shard) tentativeUnits(now Instant, counter counterKey) (units int64) {
-	records := s.tentativeCharges()
-	for i := range records {
-		if t := &records[i]; t.counter == counter && t.until > now.Mono {
-			units += t.cost
-		}
-	}
-	return units
-}
-
-// noteTentative marks a denial as Contended if c might fit without the tentative and the held units.
-func (s *shard) noteTentative(now Instant, subject Subject, c *Charge, held int64, r *Result) {
-	s.tentative.dropFinal(now)
-	units := s.tentativeUnits(now, c.counterOf(subject))
-	if units <= 0 || r.RetryAfter == Never {
-		return
-	}
-	if r.Remaining+units+held >= c.unitsToHold() {
-		r.Contended = true
-	}
-}
-
 // MayYetFit reports whether a denied call lacks only units that other requests hold or have charged
 // tentatively. It also stops new tentative charges for a moment, so that the call does not wait for ever.
 // It is for the node's own use.
@@ -243,7 +150,7 @@ func (t *Table) MayYetFit(now Instant, call *Call, results []Result) bool {
 
 		counter := call.Charges[i].counterOf(call.Subject)
 		switch {
-		case s.tentativeUnits(now, counter) > 0:
+		case s.tentative.units(now, counter) > 0:
 			s.tentative.closedUntil = now.Mono + closedFor
 			mayFit = true
 		case !call.Immediate:
