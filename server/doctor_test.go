@@ -66,19 +66,33 @@ func TestDoctorFollowsWhatIsInEffect(t *testing.T) {
 	t.Parallel()
 	secret := "cluster: {secret: " + rand.Text() + "}\n"
 	f, _, put := followed(t, secret+"http: {trusted_proxies: [0.0.0.0/0], auth_tokens: [changeme-changeme]}")
-	expect := func(want string) {
+
+	// Each finding, by the name of its check.
+	const (
+		noDataDirectory  = "disk"
+		tooFewNodes      = "nodes"
+		trustsEveryProxy = "proxies"
+		weakToken        = "tokens"
+		awaitsRestart    = "restart"
+		invalidFile      = "config"
+	)
+	expect := func(guarantee string, findings ...string) {
 		t.Helper()
+		findings = append(findings, noDataDirectory, tooFewNodes) // no reload changes these
+		slices.Sort(findings)
+		want := strings.Join(findings, " ")
 		if got := doctorChecks(t, f.Server); got != want {
-			t.Errorf("findings %q, want %q", got, want)
+			t.Errorf("%s: findings %q, want %q", guarantee, got, want)
 		}
 	}
-	expect("disk nodes proxies tokens")
+	expect("unsafe settings are reported", trustsEveryProxy, weakToken)
 
+	// The file corrects both settings. A reload applies the token, but the proxies need a restart.
 	put(secret + "http: {auth_tokens: [" + rand.Text() + "]}")
 	testkit.Must(t, f.reload("test"))
-	expect("disk nodes proxies restart")
+	expect("a corrected setting is reported until it is in effect", trustsEveryProxy, awaitsRestart)
 
 	put("nonsense: true")
 	f.reload("test")
-	expect("config disk nodes proxies restart")
+	expect("an invalid file is reported, and hides no other finding", invalidFile, trustsEveryProxy, awaitsRestart)
 }
