@@ -159,8 +159,8 @@ func newDeniedCallJSON(call *policy.DeniedCall) *deniedCallJSON {
 	out := &deniedCallJSON{At: inMillis(call.At), Tier: call.Tier, Limits: []callLimitJSON{}}
 	for i := range call.Limits {
 		l := &call.Limits[i]
-		all, speaksForChain := l.Combined()
-		if !speaksForChain {
+		all, speaksForCascade := l.Combined()
+		if !speaksForCascade {
 			continue // the limit that spills to it includes what it has left
 		}
 		spare := all.Remaining - l.Remaining

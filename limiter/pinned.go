@@ -127,15 +127,15 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt Atte
 		s.armThresholds(now, call)
 	}
 
-	chains := call.SpillChains()
+	cascades := call.SpillCascades()
 	switch {
 	case call.Op == Adjust:
 		err = s.adjust(now, call, results, changes)
 	case call.Op.Properties().Corrects:
 		s.correctPinned(now, call, results, changes)
-	case chains != nil && call.Purpose != ForReconcile:
-		// A reconciled call is excluded because the ledger divides its cost among the chain's limits.
-		err = s.runSpilling(now, partition, call, chains, results, attempt)
+	case cascades != nil && call.Purpose != ForReconcile:
+		// A reconciled call is excluded because the ledger divides its cost among the cascade's limits.
+		err = s.runSpilling(now, partition, call, cascades, results, attempt)
 	default:
 		err = s.runPinned(now, partition, call, results, attempt)
 	}
@@ -233,7 +233,7 @@ func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes
 			s.refundNewest(now, call.Subject, &c)
 		}
 	}
-	s.relieveChains(call, changes)
+	s.relieveCascades(call, changes)
 
 	s.peek(now, call, results)
 	admitAll(results)

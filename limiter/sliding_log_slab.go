@@ -32,7 +32,7 @@ type logSlab struct {
 	unused int      // free blocks
 }
 
-// callLog is the state of one sliding log: a chain of blocks from the oldest
+// callLog is the state of one sliding log: a linked list of blocks from the oldest
 // entry to the newest. The zero value is empty.
 //
 // Most keys make only one call, above all in a flood. So a log has no blocks until it gets a second
@@ -41,7 +41,7 @@ type logSlab struct {
 // Invariants:
 //   - units is the sum of the entries, and no entry is empty. A log without units is the zero value.
 //   - The times of the entries strictly increase.
-//   - The chain ends with newest. Each of its blocks has an entry, and there are no gaps between entries.
+//   - The list ends with newest. Each of its blocks has an entry, and there are no gaps between entries.
 //   - A log has either blocks or loneAt, but not both.
 type callLog struct {
 	units      int64    // sum over the entries

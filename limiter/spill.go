@@ -5,29 +5,29 @@ import (
 	"time"
 )
 
-// A chain of limits is decided as one limit: its first, with the room of the others added to its
+// A cascade of limits is decided as one limit: its first, with the room of the others added to its
 // count. So holds and cooldowns concern only that limit. The charge is divided afterwards, by the
 // usage alone. A hold that is canceled therefore never makes another call spend credits.
 
-// SpillChains returns the limits of c that are linked by [Limit.SpillTo], or nil if there are none.
+// SpillCascades returns the limits of c that are linked by [Limit.SpillTo], or nil if there are none.
 // It is for the node's own use.
-func (c *Call) SpillChains() []SpillChain {
+func (c *Call) SpillCascades() []SpillCascade {
 	for i := range c.Charges {
 		if l := c.Charges[i].Limit; l != nil && l.SpillTo != "" {
-			return c.findChains()
+			return c.findCascades()
 		}
 	}
 	return nil
 }
 
-// findChains implements SpillChains. A chain lists indexes of c.Charges, in the order in which they are spent.
-func (c *Call) findChains() (chains []SpillChain) {
+// findCascades implements SpillCascades. A cascade lists indexes of c.Charges, in the order in which they are spent.
+func (c *Call) findCascades() (cascades []SpillCascade) {
 	next := make([]int, len(c.Charges)) // the charge that each one spills to, or -1
 	isTarget := make([]bool, len(c.Charges))
 	for i := range c.Charges {
 		next[i] = -1
 
-		// With one way into each limit, no chain can lead into a cycle.
+		// With one way into each limit, no cascade can lead into a cycle.
 		to := slices.IndexFunc(c.Charges, c.Charges[i].spillsTo)
 		if to >= 0 && !isTarget[to] {
 			next[i] = to
@@ -35,18 +35,18 @@ func (c *Call) findChains() (chains []SpillChain) {
 		}
 	}
 
-	// A chain begins at a limit that spills, and that no other limit spills to.
+	// A cascade begins at a limit that spills, and that no other limit spills to.
 	for first := range next {
 		if isTarget[first] || next[first] < 0 {
 			continue
 		}
-		var chain SpillChain
+		var cascade SpillCascade
 		for i := first; i >= 0; i = next[i] {
-			chain = append(chain, i)
+			cascade = append(cascade, i)
 		}
-		chains = append(chains, chain)
+		cascades = append(cascades, cascade)
 	}
-	return chains
+	return cascades
 }
 
 // spillsTo reports whether c's SpillTo is the counter of other. A forwarded call does not carry
@@ -60,38 +60,38 @@ func (c *Charge) spillsTo(other Charge) bool {
 	return named.Tag() == other.Tag
 }
 
-// runSpilling is runPinned for a call with chains.
-func (s *shard) runSpilling(now Instant, partition uint, call *Call, chains []SpillChain, results []Result, attempt Attempt) error {
+// runSpilling is runPinned for a call with cascades.
+func (s *shard) runSpilling(now Instant, partition uint, call *Call, cascades []SpillCascade, results []Result, attempt Attempt) error {
 	usedBefore := make([]int64, len(call.Charges))
 	room := func(i int) int64 {
 		l := call.Charges[i].Limit
 		return SpillRoom(l.Count, usedBefore[i], l.Soft)
 	}
 
-	// Decide a copy of the call, in which the first limit of each chain has the room of all.
+	// Decide a copy of the call, in which the first limit of each cascade has the room of all.
 	pooled := *call
 	pooled.Charges = slices.Clone(call.Charges)
-	for _, chain := range chains {
-		for _, i := range chain {
+	for _, cascade := range cascades {
+		for _, i := range cascade {
 			if call.Op != Reset { // a reset is about to clear the usage
 				usedBefore[i] = s.openWindow(now, call.Subject, &call.Charges[i]).used
 			}
 		}
-		poolChain(pooled.Charges, chain, usedBefore[chain[0]], room)
+		poolCascade(pooled.Charges, cascade, usedBefore[cascade[0]], room)
 	}
 	if err := s.runPinned(now, partition, &pooled, results, attempt); err != nil {
 		return err
 	}
 
 	// Move what each first limit had no room for to the later ones.
-	for _, chain := range chains {
-		first := chain[0]
+	for _, cascade := range cascades {
+		first := cascade[0]
 		usedAfter := s.openWindow(now, call.Subject, &call.Charges[first]).used
 		charged := usedAfter - usedBefore[first]
 		if charged > room(first) {
-			s.moveOverflow(now, call, chain, chain.Spend(charged, room))
+			s.moveOverflow(now, call, cascade, cascade.Spend(charged, room))
 		}
-		s.describeChain(now, call, chain, results)
+		s.describeCascade(now, call, cascade, results)
 	}
 	return nil
 }
@@ -104,15 +104,15 @@ func (s *shard) openWindow(now Instant, subject Subject, c *Charge) windowState 
 	return windowState{}
 }
 
-// poolChain gives the first limit of a chain, which has the given usage, the room of all. The others
+// poolCascade gives the first limit of a cascade, which has the given usage, the room of all. The others
 // then neither charge nor deny.
-func poolChain(charges []Charge, chain SpillChain, used int64, room func(i int) int64) {
-	first := chain[0]
+func poolCascade(charges []Charge, cascade SpillCascade, used int64, room func(i int) int64) {
+	first := cascade[0]
 	pool := *charges[first].Limit
 
 	// If the first limit is already exceeded, its excess must not use up the room of the others.
 	pool.Count = max(pool.Count, used)
-	for _, i := range chain[1:] {
+	for _, i := range cascade[1:] {
 		c := &charges[i]
 		pool.Count = min(pool.Count+room(i), MaxCount)
 		pool.Soft = pool.Soft || c.Limit.Soft
@@ -128,17 +128,17 @@ func poolChain(charges []Charge, chain SpillChain, used int64, room func(i int) 
 	charges[first].Limit = &pool
 }
 
-// moveOverflow divides a charge that the first limit of a chain has taken in full. It charges each
+// moveOverflow divides a charge that the first limit of a cascade has taken in full. It charges each
 // later limit its element of parts, and refunds their sum to the first.
-func (s *shard) moveOverflow(now Instant, call *Call, chain SpillChain, parts []int64) {
-	if !s.slots.hasRoom(len(chain)) {
-		s.rebuild(now, len(chain))
+func (s *shard) moveOverflow(now Instant, call *Call, cascade SpillCascade, parts []int64) {
+	if !s.slots.hasRoom(len(cascade)) {
+		s.rebuild(now, len(cascade))
 	}
 
-	overflow := call.Charges[chain[0]]
+	overflow := call.Charges[cascade[0]]
 	overflow.Cost = 0
-	for place := 1; place < len(chain); place++ {
-		c := call.Charges[chain[place]]
+	for place := 1; place < len(cascade); place++ {
+		c := call.Charges[cascade[place]]
 		c.Cost = parts[place]
 		if c.Cost == 0 {
 			continue
@@ -153,11 +153,11 @@ func (s *shard) moveOverflow(now Instant, call *Call, chain SpillChain, parts []
 	s.refundNewest(now, call.Subject, &overflow)
 }
 
-// describeChain gives each limit of a chain a result with its own usage. Whether the call is
+// describeCascade gives each limit of a cascade a result with its own usage. Whether the call is
 // admitted, and when to retry it, is the same in all of them.
-func (s *shard) describeChain(now Instant, call *Call, chain SpillChain, results []Result) {
-	pool := results[chain[0]]
-	for _, i := range chain {
+func (s *shard) describeCascade(now Instant, call *Call, cascade SpillCascade, results []Result) {
+	pool := results[cascade[0]]
+	for _, i := range cascade {
 		c := &call.Charges[i]
 		r := &results[i]
 		s.peekSlot(s.find(call.Subject, c), &request{now: now, limit: c.Limit}, r)
@@ -172,10 +172,10 @@ func (s *shard) describeChain(now Instant, call *Call, chain SpillChain, results
 	}
 
 	// The pool's wait assumes the window of the first limit, but another limit may reset earlier.
-	wait := waitForRoom(call, chain, results)
-	cooldown := s.cooldownLeft(now, call.Subject, &call.Charges[chain[0]])
+	wait := waitForRoom(call, cascade, results)
+	cooldown := s.cooldownLeft(now, call.Subject, &call.Charges[cascade[0]])
 	pause := s.pauseLeft(now, call.Subject)
-	for _, i := range chain {
+	for _, i := range cascade {
 		r := &results[i]
 		r.RetryAfter = wait
 		if cooldown > 0 {
@@ -187,16 +187,16 @@ func (s *shard) describeChain(now Instant, call *Call, chain SpillChain, results
 	}
 }
 
-// waitForRoom returns the time until enough limits of a chain have reset to admit its cost, or Never.
-func waitForRoom(call *Call, chain SpillChain, results []Result) time.Duration {
-	cost := max(call.Charges[chain[0]].Cost, 1)
+// waitForRoom returns the time until enough limits of a cascade have reset to admit its cost, or Never.
+func waitForRoom(call *Call, cascade SpillCascade, results []Result) time.Duration {
+	cost := max(call.Charges[cascade[0]].Cost, 1)
 	if cost > MaxCount {
 		return Never
 	}
 
 	// The room grows only when a limit resets, so try those times in order.
 	waits := []time.Duration{0}
-	for _, i := range chain {
+	for _, i := range cascade {
 		if call.Charges[i].Limit.Calendar != Lifetime {
 			waits = append(waits, results[i].ResetAfter)
 		}
@@ -205,7 +205,7 @@ func waitForRoom(call *Call, chain SpillChain, results []Result) time.Duration {
 
 	for _, wait := range waits {
 		var room int64
-		for _, i := range chain {
+		for _, i := range cascade {
 			l := call.Charges[i].Limit
 			used := l.Count - results[i].Remaining
 			if results[i].ResetAfter <= wait {
@@ -220,12 +220,12 @@ func waitForRoom(call *Call, chain SpillChain, results []Result) time.Duration {
 	return Never
 }
 
-// relieveChains lets refunded credits end the cooldown of their chain, which its first limit has.
-func (s *shard) relieveChains(call *Call, changes []DurableChange) {
-	for _, chain := range call.SpillChains() {
-		for _, i := range chain[1:] {
+// relieveCascades lets refunded credits end the cooldown of their cascade, which its first limit has.
+func (s *shard) relieveCascades(call *Call, changes []DurableChange) {
+	for _, cascade := range call.SpillCascades() {
+		for _, i := range cascade[1:] {
 			if units := changes[i].Units; units < 0 {
-				s.relieveCooldown(call.Subject, &call.Charges[chain[0]], -units)
+				s.relieveCooldown(call.Subject, &call.Charges[cascade[0]], -units)
 			}
 		}
 	}

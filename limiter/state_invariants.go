@@ -30,7 +30,7 @@ func (g callLog) checkInvariants(s *logSlab) {
 	invariants.Check(g.oldest != 0 && g.newest != 0 && g.loneAt == 0, "callLog: any other log has its entries in blocks")
 	invariants.Check(g.first < g.endIn(g.oldest), "callLog: the oldest block has an entry")
 	invariants.Check(g.end > 0 && g.end <= g.perBlock(), "callLog: the newest block has an entry")
-	invariants.Check(s.block(g.newest).next == 0, "callLog: the chain ends with the newest block")
+	invariants.Check(s.block(g.newest).next == 0, "callLog: the list ends with the newest block")
 
 	var sum int64
 	previous := int64(minClock - 1)

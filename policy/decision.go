@@ -191,7 +191,7 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 			r.Details = newDetails(l, results[i].Crossed)
 		}
 	}
-	if p.chains != nil {
+	if p.cascades != nil {
 		p.poolResults(d.Limits)
 	}
 	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed && !closest.Paused() {

@@ -80,7 +80,7 @@ func (a *Applied) canPass(c *CompiledOverride, charges []limiter.Charge) bool {
 		return false
 	}
 	for i := range charges {
-		if a.Plan.chainOf(charges[i].Tag) != nil {
+		if a.Plan.cascadeOf(charges[i].Tag) != nil {
 			continue // the cost need not fit in one limit
 		}
 		if l := a.limitUnder(c, charges[i].Limit); l != nil && !l.Soft && charges[i].Cost > l.Capacity() {
@@ -98,8 +98,8 @@ func (a *Applied) carriedWait(c *CompiledOverride, current time.Duration, charge
 	if a.Blocked || after == nil || after.Tag() != charge.Tag {
 		return 0 // the counter was not read, or another one takes over
 	}
-	if chain := a.Plan.chainOf(charge.Tag); chain != nil {
-		return a.carriedChainWait(c, current, chain)
+	if cascade := a.Plan.cascadeOf(charge.Tag); cascade != nil {
+		return a.carriedCascadeWait(c, current, cascade)
 	}
 	exhausted := !after.Soft && max(before.Capacity()-r.Remaining, 0)+r.Excess+charge.Cost > after.Capacity()
 	switch {

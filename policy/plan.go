@@ -10,11 +10,11 @@ import (
 // Plan holds the limits in force for a request, prepared for charging. It is immutable
 // and may be shared.
 type Plan struct {
-	policy  *Policy
-	names   []string             // the limits' names in decisions: policy/limit
-	charge  []limiter.Charge     // costs are the policy's default
-	durable bool                 // some limit is durable
-	chains  []limiter.SpillChain // the limits that spill into each other
+	policy   *Policy
+	names    []string               // the limits' names in decisions: policy/limit
+	charge   []limiter.Charge       // costs are the policy's default
+	durable  bool                   // some limit is durable
+	cascades []limiter.SpillCascade // the limits that spill into each other
 }
 
 // NewPlan returns the plan for p's own limits, without validating p. It ignores

@@ -92,7 +92,7 @@ func (p *Policy) spillCycle(start *limiter.Limit) string {
 	return ""
 }
 
-// linkSpills finds the chains of a new plan. Their limits stay durable, whatever a tier or an override says.
+// linkSpills finds the cascades of a new plan. Their limits stay durable, whatever a tier or an override says.
 func (p *Plan) linkSpills() {
 	limits := p.policy.Limits
 	if !slices.ContainsFunc(limits, func(l limiter.Limit) bool { return l.SpillTo != "" }) {
@@ -111,22 +111,22 @@ func (p *Plan) linkSpills() {
 			call.Charges[i].Limit = &byCounter
 		}
 	}
-	p.chains = call.SpillChains()
+	p.cascades = call.SpillCascades()
 }
 
-// chainOf returns the chain of the limit with the given tag, or nil.
-func (p *Plan) chainOf(tag uint64) limiter.SpillChain {
-	for _, chain := range p.chains {
-		if slices.ContainsFunc(chain, func(i int) bool { return p.charge[i].Tag == tag }) {
-			return chain
+// cascadeOf returns the cascade of the limit with the given tag, or nil.
+func (p *Plan) cascadeOf(tag uint64) limiter.SpillCascade {
+	for _, cascade := range p.cascades {
+		if slices.ContainsFunc(cascade, func(i int) bool { return p.charge[i].Tag == tag }) {
+			return cascade
 		}
 	}
 	return nil
 }
 
-// carriedChainWait is carriedWait for a chain. The wait stands unless one of its limits gains room.
-func (a *Applied) carriedChainWait(c *CompiledOverride, current time.Duration, chain limiter.SpillChain) time.Duration {
-	for _, i := range chain {
+// carriedCascadeWait is carriedWait for a cascade. The wait stands unless one of its limits gains room.
+func (a *Applied) carriedCascadeWait(c *CompiledOverride, current time.Duration, cascade limiter.SpillCascade) time.Duration {
+	for _, i := range cascade {
 		before := &a.Plan.policy.Limits[i]
 		after := a.limitUnder(c, before)
 		if after == nil || after.Soft || after.Count > before.Count || after.Tag() != before.Tag() {
@@ -136,13 +136,13 @@ func (a *Applied) carriedChainWait(c *CompiledOverride, current time.Duration, c
 	return current
 }
 
-// poolResults lets one limit of each chain stand for all: the first soft one, or else the first.
+// poolResults lets one limit of each cascade stand for all: the first soft one, or else the first.
 func (p *Plan) poolResults(results []LimitResult) {
-	for _, chain := range p.chains {
-		soft := slices.IndexFunc(chain, func(i int) bool { return results[i].Soft })
-		speaker := chain[max(soft, 0)]
+	for _, cascade := range p.cascades {
+		soft := slices.IndexFunc(cascade, func(i int) bool { return results[i].Soft })
+		speaker := cascade[max(soft, 0)]
 		var spare int64
-		for _, i := range chain {
+		for _, i := range cascade {
 			r := &results[i]
 			if r.Details == nil {
 				r.Details = new(LimitDetails)

@@ -107,8 +107,8 @@ func (d *draft) applyAdjustment() error {
 	if err := d.fillResults(false); err != nil {
 		return err
 	}
-	for chain := range d.chains {
-		d.enterAdjustment(chain, a.Units[chain[0]])
+	for cascade := range d.cascades {
+		d.enterAdjustment(cascade, a.Units[cascade[0]])
 	}
 	for i, units := range a.Units {
 		d.limits[i].Units = units // runChanges replaces those of durable limits
@@ -127,8 +127,8 @@ func (d *draft) applyAdjustment() error {
 	return d.runChanges(call)
 }
 
-func (d *draft) enterAdjustment(chain limiter.SpillChain, units int64) {
-	for _, i := range chain {
+func (d *draft) enterAdjustment(cascade limiter.SpillCascade, units int64) {
+	for _, i := range cascade {
 		r := d.loadOpenRow(i)
 		if r.hasLimit() {
 			continue
@@ -140,9 +140,9 @@ func (d *draft) enterAdjustment(chain limiter.SpillChain, units int64) {
 		}
 	}
 	if units > 0 {
-		d.spendLast(chain, units)
+		d.spendLast(cascade, units)
 	} else if units < 0 {
-		d.subtract(chain, -units)
+		d.subtract(cascade, -units)
 	}
 }
 

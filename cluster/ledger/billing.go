@@ -6,11 +6,11 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// These methods enter a call in the timelines of its rows. They work on chains of limits, and a limit
-// without spill_to is a chain by itself. The first limit's timeline gets the whole cost. Whenever the
-// usage that it spills changes, the difference is passed to the rest of the chain.
+// These methods enter a call in the timelines of its rows. They work on cascades of limits, and a limit
+// without spill_to is a cascade by itself. The first limit's timeline gets the whole cost. Whenever the
+// usage that it spills changes, the difference is passed to the rest of the cascade.
 
-// limitIndexes has the numbers from 0. The chain of a single limit is a slice of it, and so needs no allocation.
+// limitIndexes has the numbers from 0. The cascade of a single limit is a slice of it, and so needs no allocation.
 var limitIndexes = func() (indexes [limiter.MaxCharges]int) {
 	for i := range indexes {
 		indexes[i] = i
@@ -18,17 +18,17 @@ var limitIndexes = func() (indexes [limiter.MaxCharges]int) {
 	return indexes
 }()
 
-// chains yields each durable limit of the call in exactly one chain.
-func (d *draft) chains(yield func(limiter.SpillChain) bool) {
-	spilling := d.call.SpillChains()
-	for _, chain := range spilling {
-		if !yield(chain) {
+// cascades yields each durable limit of the call in exactly one cascade.
+func (d *draft) cascades(yield func(limiter.SpillCascade) bool) {
+	spilling := d.call.SpillCascades()
+	for _, cascade := range spilling {
+		if !yield(cascade) {
 			return
 		}
 	}
 	for i := range d.durableCharges {
-		inChain := slices.ContainsFunc(spilling, func(chain limiter.SpillChain) bool { return slices.Contains(chain, i) })
-		if inChain {
+		inCascade := slices.ContainsFunc(spilling, func(cascade limiter.SpillCascade) bool { return slices.Contains(cascade, i) })
+		if inCascade {
 			continue
 		}
 		if !yield(limitIndexes[i : i+1]) {
@@ -37,25 +37,25 @@ func (d *draft) chains(yield func(limiter.SpillChain) bool) {
 	}
 }
 
-// isLinked reports whether the first limit of a chain keeps the usage that it spills in its timeline, so
+// isLinked reports whether the first limit of a cascade keeps the usage that it spills in its timeline, so
 // that one call's refund can take back what another has spilled. For that, all of its period must spill
 // to one period of the next limit. Otherwise each call is divided by itself.
-func (d *draft) isLinked(chain limiter.SpillChain) bool {
-	if len(chain) < 2 || !d.keepsUsage() {
+func (d *draft) isLinked(cascade limiter.SpillCascade) bool {
+	if len(cascade) < 2 || !d.keepsUsage() {
 		return false
 	}
-	r := &d.rows[chain[0]]
-	next := &d.rows[chain[1]]
+	r := &d.rows[cascade[0]]
+	next := &d.rows[cascade[1]]
 	if r.state == rowDiscarded || d.call.Charges[r.limit].Limit.Align == limiter.AlignFirst {
 		return false
 	}
 	return next.state == rowDiscarded || (next.Start <= r.Start && r.End <= next.End)
 }
 
-// planOf returns the call's plan for the first limit of a chain.
-func (d *draft) planOf(chain limiter.SpillChain) plan {
-	l := d.call.Charges[chain[0]].Limit
-	return plan{count: l.Count, spills: !l.Soft && d.isLinked(chain)}
+// planOf returns the call's plan for the first limit of a cascade.
+func (d *draft) planOf(cascade limiter.SpillCascade) plan {
+	l := d.call.Charges[cascade[0]].Limit
+	return plan{count: l.Count, spills: !l.Soft && d.isLinked(cascade)}
 }
 
 // checkTime returns the time of the call's check in a timeline. A node whose clock is ahead must not
@@ -105,10 +105,10 @@ func (d *draft) noteCheck(r *row) {
 }
 
 // enterCheck enters the call's check, which costs so many units.
-func (d *draft) enterCheck(chain limiter.SpillChain, units int64) {
-	r := &d.rows[chain[0]]
+func (d *draft) enterCheck(cascade limiter.SpillCascade, units int64) {
+	r := &d.rows[cascade[0]]
 	d.noteCheck(r)
-	for _, i := range chain[1:] {
+	for _, i := range cascade[1:] {
 		// A lower tier or a top-up shows although the check may not reach the limit. Other checks cause no write.
 		further := &d.rows[i]
 		if further.Count != d.lastingLimit(further).Count || further.isGuessed() {
@@ -118,20 +118,20 @@ func (d *draft) enterCheck(chain limiter.SpillChain, units int64) {
 
 	var s *step
 	if d.isFreshCheck() {
-		s = r.last(d.planOf(chain), d.checkTime())
+		s = r.last(d.planOf(cascade), d.checkTime())
 	} else {
 		// The check arrives late, so it can push the usage of later checks beyond their count.
-		d.limitSpilled(chain)
-		s = r.at(d.planOf(chain), d.checkTime())
+		d.limitSpilled(cascade)
+		s = r.at(d.planOf(cascade), d.checkTime())
 	}
-	d.spend(chain, s, units)
+	d.spend(cascade, s, units)
 }
 
-// spend adds units to a step of the chain's first limit, and passes on what that has no room for.
-func (d *draft) spend(chain limiter.SpillChain, s *step, units int64) {
-	r := &d.rows[chain[0]]
+// spend adds units to a step of the cascade's first limit, and passes on what that has no room for.
+func (d *draft) spend(cascade limiter.SpillCascade, s *step, units int64) {
+	r := &d.rows[cascade[0]]
 	r.charge.step = s.id
-	if len(chain) == 1 {
+	if len(cascade) == 1 {
 		s.add(units)
 		r.charge.units += units
 		return
@@ -154,36 +154,36 @@ func (d *draft) spend(chain limiter.SpillChain, s *step, units int64) {
 		return
 	}
 	if d.call.Op != limiter.Adjust { // an adjustment must not replace the key's own count
-		d.noteCheck(&d.rows[chain[1]])
+		d.noteCheck(&d.rows[cascade[1]])
 	}
-	d.spendLast(chain[1:], rest)
+	d.spendLast(cascade[1:], rest)
 }
 
 // spendLast spends units after all other events, under the call's count or the row's, whichever is higher.
-func (d *draft) spendLast(chain limiter.SpillChain, units int64) {
-	r := &d.rows[chain[0]]
-	p := d.planOf(chain)
+func (d *draft) spendLast(cascade limiter.SpillCascade, units int64) {
+	r := &d.rows[cascade[0]]
+	p := d.planOf(cascade)
 	p.count = max(p.count, r.Count)
 	s := r.last(p, d.checkTime())
-	d.spend(chain, s, units)
+	d.spend(cascade, s, units)
 }
 
 // enterSettlement adds the difference between the actual cost and the estimate of a check.
-func (d *draft) enterSettlement(chain limiter.SpillChain, charges []charge, difference int64) {
+func (d *draft) enterSettlement(cascade limiter.SpillCascade, charges []charge, difference int64) {
 	if difference < 0 {
-		d.giveBack(chain, charges, -difference)
+		d.giveBack(cascade, charges, -difference)
 		return
 	}
 
-	d.limitSpilled(chain)
-	r := &d.rows[chain[0]]
-	p := d.planOf(chain)
+	d.limitSpilled(cascade)
+	r := &d.rows[cascade[0]]
+	p := d.planOf(cascade)
 	earlier, _ := findCharge(charges, r.charge.tag)
 	s := r.find(earlier.step)
 	hasStep := s != nil && s.plan == p
 
 	// A check without a cost leaves no trace in an unused period.
-	wasFree := d.chargedTo(chain, charges) == 0
+	wasFree := d.chargedTo(cascade, charges) == 0
 	stepHasCheck := hasStep && d.checkTime() <= s.until
 	leftNoTrace := wasFree && !stepHasCheck
 	if leftNoTrace {
@@ -191,19 +191,19 @@ func (d *draft) enterSettlement(chain limiter.SpillChain, charges []charge, diff
 	}
 
 	switch {
-	case len(chain) > 1 && r.Count > p.count:
-		d.spendLast(chain, difference) // credits are not spent while the key's new allowance has room
+	case len(cascade) > 1 && r.Count > p.count:
+		d.spendLast(cascade, difference) // credits are not spent while the key's new allowance has room
 	case hasStep && !leftNoTrace:
-		d.spend(chain, s, difference)
+		d.spend(cascade, s, difference)
 	default:
 		s = r.at(p, d.checkTime())
-		d.spend(chain, s, difference)
+		d.spend(cascade, s, difference)
 	}
 }
 
 // chargedTo returns the sum of a check's charges to some limits.
-func (d *draft) chargedTo(chain limiter.SpillChain, charges []charge) (units int64) {
-	for _, i := range chain {
+func (d *draft) chargedTo(cascade limiter.SpillCascade, charges []charge) (units int64) {
+	for _, i := range cascade {
 		c, _ := findCharge(charges, d.call.Charges[i].Tag)
 		units += c.units
 	}
@@ -211,18 +211,18 @@ func (d *draft) chargedTo(chain limiter.SpillChain, charges []charge) (units int
 }
 
 // giveBack removes up to so many of the units that a check was charged. It returns by how much the usage
-// of the chain has fallen, which is less if a subtraction had covered them.
-func (d *draft) giveBack(chain limiter.SpillChain, charges []charge, units int64) (fallen int64) {
-	d.limitSpilled(chain)
-	r := &d.rows[chain[0]]
+// of the cascade has fallen, which is less if a subtraction had covered them.
+func (d *draft) giveBack(cascade limiter.SpillCascade, charges []charge, units int64) (fallen int64) {
+	d.limitSpilled(cascade)
+	r := &d.rows[cascade[0]]
 	earlier, _ := findCharge(charges, r.charge.tag)
 
 	// What the check has spilled outside this timeline comes back first. That is all of it if release 0.4
 	// has closed a spent period, and so dropped the timeline.
-	outside := d.chargedTo(chain[1:], charges)
+	outside := d.chargedTo(cascade[1:], charges)
 	inside := earlier.units
 	lostSpilled := !r.stored.exists() && r.Used >= r.Count && r.totals().spilled == 0
-	if !lostSpilled && d.isLinked(chain) {
+	if !lostSpilled && d.isLinked(cascade) {
 		outside = max(outside-earlier.spilled, 0)
 		inside += earlier.spilled
 	}
@@ -235,48 +235,48 @@ func (d *draft) giveBack(chain limiter.SpillChain, charges []charge, units int64
 	after := r.totals()
 
 	if freed := outside + before.spilled - after.spilled; freed > 0 {
-		ofCheck := d.giveBack(chain[1:], charges, freed)
+		ofCheck := d.giveBack(cascade[1:], charges, freed)
 
 		// The rest was spilled by other calls, which now fit this limit.
-		d.subtractFromFirst(chain[1:], freed-ofCheck)
+		d.subtractFromFirst(cascade[1:], freed-ofCheck)
 	}
 	return outside + before.sum() - after.sum()
 }
 
 // subtract enters a negative adjustment. Credits come back before the allowance.
-func (d *draft) subtract(chain limiter.SpillChain, units int64) {
-	for place := len(chain) - 1; place > 0; place-- {
+func (d *draft) subtract(cascade limiter.SpillCascade, units int64) {
+	for place := len(cascade) - 1; place > 0; place-- {
 		// What the limit before has spilled in its period comes back through that limit's timeline.
-		d.limitSpilled(chain[place-1:])
-		spilledHere := d.rows[chain[place-1]].totals().spilled
-		ofEarlierPeriods := d.rows[chain[place]].totals().sum() - spilledHere
+		d.limitSpilled(cascade[place-1:])
+		spilledHere := d.rows[cascade[place-1]].totals().spilled
+		ofEarlierPeriods := d.rows[cascade[place]].totals().sum() - spilledHere
 		taken := min(units, ofEarlierPeriods)
-		d.subtractFromFirst(chain[place:], taken)
+		d.subtractFromFirst(cascade[place:], taken)
 		units -= taken
 	}
-	d.subtractFromFirst(chain, units)
+	d.subtractFromFirst(cascade, units)
 }
 
-// subtractFromFirst enters a subtraction in the first limit of a chain. What that then spills less is
+// subtractFromFirst enters a subtraction in the first limit of a cascade. What that then spills less is
 // subtracted from the rest.
-func (d *draft) subtractFromFirst(chain limiter.SpillChain, units int64) {
+func (d *draft) subtractFromFirst(cascade limiter.SpillCascade, units int64) {
 	if units <= 0 {
 		return
 	}
-	r := &d.rows[chain[0]]
+	r := &d.rows[cascade[0]]
 	spilledBefore := r.totals().spilled
-	r.subtract(units, d.isLinked(chain), milliseconds(d.now.Wall))
+	r.subtract(units, d.isLinked(cascade), milliseconds(d.now.Wall))
 	freed := spilledBefore - r.totals().spilled
-	d.subtractFromFirst(chain[1:], freed)
+	d.subtractFromFirst(cascade[1:], freed)
 }
 
 // limitSpilled precedes a change that can alter what earlier calls have spilled. The next limit may have
 // less than that, for example after an adjustment of the credits alone, or may no longer be linked.
-func (d *draft) limitSpilled(chain limiter.SpillChain) {
-	r := &d.rows[chain[0]]
-	if !d.isLinked(chain) {
+func (d *draft) limitSpilled(cascade limiter.SpillCascade) {
+	r := &d.rows[cascade[0]]
+	if !d.isLinked(cascade) {
 		r.unlink()
-	} else if next := &d.rows[chain[1]]; next.state != rowDiscarded {
+	} else if next := &d.rows[cascade[1]]; next.state != rowDiscarded {
 		r.limitSpilled(next.totals().sum())
 	}
 }

@@ -79,13 +79,13 @@ func (d *draft) firstAttempt() error {
 
 // enterDecided enters the check that the table has just admitted. The timelines divide its cost as the table has.
 func (d *draft) enterDecided() {
-	for chain := range d.chains {
+	for cascade := range d.cascades {
 		var units int64
-		for _, i := range chain {
+		for _, i := range cascade {
 			d.loadOpenRow(i)
 			units += d.limits[i].Units
 		}
-		d.enterCheck(chain, units)
+		d.enterCheck(cascade, units)
 	}
 }
 
@@ -93,13 +93,13 @@ func (d *draft) enterDecided() {
 // durable costs are what the open periods gain.
 func (d *draft) enterReconciled() []limiter.Charge {
 	charges := slices.Clone(d.call.Charges)
-	for chain := range d.chains {
-		for _, i := range chain {
+	for cascade := range d.cascades {
+		for _, i := range cascade {
 			d.loadRowOfCheck(i, nil)
 		}
-		d.enterCheck(chain, charges[chain[0]].Cost)
+		d.enterCheck(cascade, charges[cascade[0]].Cost)
 
-		for _, i := range chain {
+		for _, i := range cascade {
 			charges[i].Cost = 0
 			if r := &d.rows[i]; r.state == rowOpen {
 				charges[i].Cost = r.change()
@@ -134,8 +134,8 @@ func (d *draft) denyExcess() {
 
 // isOverdrawn reports whether the call's limit i is a hard one that is above its count.
 func (d *draft) isOverdrawn(i int) bool {
-	for _, chain := range d.call.SpillChains() {
-		if !slices.Contains(chain, i) {
+	for _, cascade := range d.call.SpillCascades() {
+		if !slices.Contains(cascade, i) {
 			continue
 		}
 		// A spent allowance or a debt of credits matters only to a call that was charged there.
@@ -148,16 +148,16 @@ func (d *draft) isOverdrawn(i int) bool {
 	return d.limits[i].Used > l.Count && !l.Soft
 }
 
-// spreadDenials makes all limits of a chain deny if one does, because its first stands for them in a decision.
+// spreadDenials makes all limits of a cascade deny if one does, because its first stands for them in a decision.
 func (d *draft) spreadDenials() {
-	for _, chain := range d.call.SpillChains() {
+	for _, cascade := range d.call.SpillCascades() {
 		denies := func(i int) bool { return !d.results[i].Allowed }
-		if !slices.ContainsFunc(chain, denies) {
+		if !slices.ContainsFunc(cascade, denies) {
 			continue
 		}
-		for _, i := range chain {
+		for _, i := range cascade {
 			d.results[i].Allowed = false
-			d.results[i].RetryAfter = d.results[chain[0]].ResetAfter
+			d.results[i].RetryAfter = d.results[cascade[0]].ResetAfter
 		}
 	}
 }

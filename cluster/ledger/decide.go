@@ -96,7 +96,7 @@ func (d *draft) earlierAttemptMayReturn() bool {
 func (d *draft) needsDisk() bool {
 	switch d.call.Op {
 	case limiter.Take, limiter.Acquire, limiter.Hold:
-		if d.call.SpillChains() != nil {
+		if d.call.SpillCascades() != nil {
 			return true // a look at single limits cannot tell
 		}
 		err := d.m.options.Table.Look(d.now, d.call, d.results)

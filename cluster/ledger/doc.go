@@ -23,7 +23,7 @@
 //   - An intent lists the calls of a request with several durable policies, so that their owners can finish it.
 //   - A share is the part of a limit that a node admits while it cannot reach the owner. It reconciles
 //     those checks later, by sending them to the owner.
-//   - A chain is a list of limits that spill_to links. In a [Position], it is the cluster instead.
+//   - A cascade is a list of limits that spill_to links.
 //   - A stray is a former copy of a book, which waits to be merged or discarded.
 //
 // The files follow these topics:

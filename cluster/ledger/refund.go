@@ -112,11 +112,11 @@ func (d *draft) takeBackCheck(earlier earlierCall, charges []charge, isVoid bool
 }
 
 func (d *draft) enterVoid(charges []charge) {
-	for chain := range d.chains {
-		for _, i := range chain {
+	for cascade := range d.cascades {
+		for _, i := range cascade {
 			d.loadRowOfCheck(i, charges)
 		}
-		d.giveBack(chain, charges, maxUnits) // all that the check was charged
+		d.giveBack(cascade, charges, maxUnits) // all that the check was charged
 	}
 }
 

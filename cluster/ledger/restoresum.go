@@ -130,7 +130,7 @@ func (r *restoration) add(key Key, e Entry, settled []receipt) bool {
 		return false
 	}
 
-	before := r.chainOf(key, e).indexed(r.now.Wall)
+	before := r.cascadeOf(key, e).indexed(r.now.Wall)
 	periods := before.periods()
 	ownID := before.ownPeriod(id)
 	own := periods[ownID]
@@ -173,8 +173,8 @@ func (r *restoration) add(key Key, e Entry, settled []receipt) bool {
 	return true
 }
 
-// chainOf returns a book with the counters and usage entries of e's limit, and of those to which it spills.
-func (r *restoration) chainOf(key Key, e Entry) *Book {
+// cascadeOf returns a book with the counters and usage entries of e's limit, and of those to which it spills.
+func (r *restoration) cascadeOf(key Key, e Entry) *Book {
 	own := r.h.counter(key)
 	info, hasInfo := periodInfoOf(own)
 	if !hasInfo {
@@ -182,18 +182,18 @@ func (r *restoration) chainOf(key Key, e Entry) *Book {
 	}
 	policy := r.m.policies(cmp.Or(scopeOf(own), scopeOf(e.Value)).Policy)
 
-	chain := new(Book)
+	cascade := new(Book)
 	for range limiter.MaxCharges {
 		account := usageKey(key, info.salt)
-		chain.put(key, r.h.counter(key))
-		chain.put(account, r.get(account))
+		cascade.put(key, r.h.counter(key))
+		cascade.put(account, r.get(account))
 		next := policy.SpillsTo[key.Tag]
 		if next == nil {
 			break
 		}
 		key = counterOfUsage(account, next, info.salt)
 	}
-	return chain
+	return cascade
 }
 
 // store applies to the book what has changed between two copies of some of its entries.

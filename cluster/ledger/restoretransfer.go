@@ -135,9 +135,9 @@ func (r *restoration) takeReceived(e Entry, units int64) (taken int64) {
 // countsIn reports whether the units of a total count in the limit with a tag, or can spill to it.
 func (r *restoration) countsIn(total transferTotal, tag uint64) bool {
 	spillsTo := r.m.policies(total.scope.Policy).SpillsTo
-	chain := []uint64{total.tag}
-	for next := spillsTo[total.tag]; next != nil && len(chain) < limiter.MaxCharges; next = spillsTo[next.Tag()] {
-		chain = append(chain, next.Tag())
+	cascade := []uint64{total.tag}
+	for next := spillsTo[total.tag]; next != nil && len(cascade) < limiter.MaxCharges; next = spillsTo[next.Tag()] {
+		cascade = append(cascade, next.Tag())
 	}
-	return slices.Contains(chain, tag)
+	return slices.Contains(cascade, tag)
 }

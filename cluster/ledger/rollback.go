@@ -62,8 +62,8 @@ func (d *draft) undo(c *Pending) {
 		}
 	}
 
-	// The table has refunded the whole cost to each limit of a chain, even to one that took none of it.
-	for _, i := range slices.Concat(c.Call.SpillChains()...) {
+	// The table has refunded the whole cost to each limit of a cascade, even to one that took none of it.
+	for _, i := range slices.Concat(c.Call.SpillCascades()...) {
 		key := c.Call.Charges[i].ID(c.Call.Subject)
 		d.m.pin(d.now, key, d.h.counter(key))
 	}

@@ -64,8 +64,8 @@ func (d *draft) applySettlement(r receipt) error {
 		d.stamp.CheckedAt = max(d.stamp.CheckedAt, r.checkedAt)
 	}
 	var voided []voidedCost
-	for chain := range d.chains {
-		voided = append(voided, d.settleChain(chain, r.charges, overtakes)...)
+	for cascade := range d.cascades {
+		voided = append(voided, d.settleCascade(cascade, r.charges, overtakes)...)
 	}
 	if err := d.runChanges(*d.call); err != nil {
 		return err
@@ -78,24 +78,24 @@ func (d *draft) applySettlement(r receipt) error {
 	return nil
 }
 
-// settleChain enters the settlement in the rows of a chain. charges are those of the check.
+// settleCascade enters the settlement in the rows of a cascade. charges are those of the check.
 // It returns the costs that need a tombstone, because the check has been moved out of their periods.
-func (d *draft) settleChain(chain limiter.SpillChain, charges []charge, overtakes bool) (voided []voidedCost) {
-	for _, i := range chain {
+func (d *draft) settleCascade(cascade limiter.SpillCascade, charges []charge, overtakes bool) (voided []voidedCost) {
+	for _, i := range cascade {
 		d.loadRowOfCheck(i, charges)
 	}
 	switch {
 	case overtakes:
-		charges = d.enterEstimate(chain, d.stamp.Estimates[chain[0]])
-	case slices.ContainsFunc(chain, d.isMisplaced):
-		charges, voided = d.moveCheck(chain, charges)
+		charges = d.enterEstimate(cascade, d.stamp.Estimates[cascade[0]])
+	case slices.ContainsFunc(cascade, d.isMisplaced):
+		charges, voided = d.moveCheck(cascade, charges)
 	}
-	difference := d.call.Charges[chain[0]].Cost - d.call.Charged
-	d.enterSettlement(chain, charges, difference)
+	difference := d.call.Charges[cascade[0]].Cost - d.call.Charged
+	d.enterSettlement(cascade, charges, difference)
 
 	if len(charges) == 0 && difference < 0 {
 		// Only a recorded estimate is refunded, but a restore may still bring this one.
-		d.rows[chain[0]].charge.units = difference
+		d.rows[cascade[0]].charge.units = difference
 	}
 	return voided
 }
@@ -108,13 +108,13 @@ func (d *draft) isMisplaced(i int) bool {
 
 // moveCheck takes a misplaced check out of the period that it was charged to, and enters it in that of its
 // time. It returns the new charges, and the costs that need a tombstone.
-func (d *draft) moveCheck(chain limiter.SpillChain, charges []charge) (moved []charge, voided []voidedCost) {
-	estimate := d.chargedTo(chain, charges)
-	d.giveBack(chain, charges, estimate)
+func (d *draft) moveCheck(cascade limiter.SpillCascade, charges []charge) (moved []charge, voided []voidedCost) {
+	estimate := d.chargedTo(cascade, charges)
+	d.giveBack(cascade, charges, estimate)
 	if d.lastExportedTicket() > d.now.Wall {
-		voided = d.voidedCosts(chain, estimate) // a backup may have it in the wrong period
+		voided = d.voidedCosts(cascade, estimate) // a backup may have it in the wrong period
 	}
-	for _, i := range chain {
+	for _, i := range cascade {
 		if !d.isMisplaced(i) {
 			continue
 		}
@@ -123,19 +123,19 @@ func (d *draft) moveCheck(chain limiter.SpillChain, charges []charge) (moved []c
 		d.rows[i] = row{}
 		d.loadRowOfCheck(i, nil)
 	}
-	return d.enterEstimate(chain, estimate), voided
+	return d.enterEstimate(cascade, estimate), voided
 }
 
 // enterEstimate enters the check of a settlement, and returns its charges. They are no part of the corrections.
-func (d *draft) enterEstimate(chain limiter.SpillChain, estimate int64) []charge {
-	d.takeCharges(chain) // discards what moveCheck has given back
-	d.enterCheck(chain, estimate)
-	return d.takeCharges(chain)
+func (d *draft) enterEstimate(cascade limiter.SpillCascade, estimate int64) []charge {
+	d.takeCharges(cascade) // discards what moveCheck has given back
+	d.enterCheck(cascade, estimate)
+	return d.takeCharges(cascade)
 }
 
-// takeCharges returns what the call has entered in the rows of a chain so far, and starts them anew.
-func (d *draft) takeCharges(chain limiter.SpillChain) (charges []charge) {
-	for _, i := range chain {
+// takeCharges returns what the call has entered in the rows of a cascade so far, and starts them anew.
+func (d *draft) takeCharges(cascade limiter.SpillCascade) (charges []charge) {
+	for _, i := range cascade {
 		c := &d.rows[i].charge
 		charges = append(charges, *c)
 		*c = noCharge(c.tag)

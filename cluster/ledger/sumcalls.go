@@ -70,8 +70,8 @@ func (d *draft) acknowledgeUnknown() error {
 	}
 	r := d.newReceipt()
 	r.flags = receiptSettled | receiptSpare
-	for chain := range d.chains {
-		c := &d.call.Charges[chain[0]]
+	for cascade := range d.cascades {
+		c := &d.call.Charges[cascade[0]]
 		r.charges = append(r.charges, newCorrection(ignoredTag(c.Tag), c.Cost-d.call.Charged))
 	}
 	d.setReceipt(r)
@@ -89,9 +89,9 @@ func (d *draft) mayHaveStartedAlone() bool {
 
 // ownCharges returns the charges of the call's check, with spilled units counted at the limit that has spilled them.
 func (d *draft) ownCharges() (charges []charge) {
-	for chain := range d.chains {
+	for cascade := range d.cascades {
 		var received int64
-		for _, i := range chain {
+		for _, i := range cascade {
 			c := d.rows[i].charge
 			c.units += c.spilled - received
 			received = c.spilled

@@ -83,7 +83,7 @@ type overflow struct {
 
 // setSums replaces the usage of every period. What exceeds a limit with spill_to goes to the next one.
 func (b *Book) setSums(sums periodSums, now int64, policies Policies) {
-	for range limiter.MaxCharges { // each round follows one link of the chains
+	for range limiter.MaxCharges { // each round follows one link of the cascades
 		overflows := b.applySums(sums, policies)
 		if len(overflows) == 0 {
 			return

@@ -44,7 +44,7 @@ type step struct {
 // plan is what decides how a call's cost is billed.
 type plan struct {
 	count int64
-	// spills is set if the usage beyond count goes to the next limit of a chain. A subtraction then takes
+	// spills is set if the usage beyond count goes to the next limit of a cascade. A subtraction then takes
 	// that usage back first.
 	spills bool
 }

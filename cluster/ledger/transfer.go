@@ -205,14 +205,14 @@ func (d *draft) receive(t *limiter.Transfer) error {
 			unopened = append(unopened, i)
 		}
 	}
-	for chain := range d.chains {
-		if !slices.ContainsFunc(chain, func(i int) bool { return missing[i] > 0 }) {
+	for cascade := range d.cascades {
+		if !slices.ContainsFunc(cascade, func(i int) bool { return missing[i] > 0 }) {
 			continue
 		}
-		d.enterAdjustment(chain, 0)
-		for place, i := range slices.Backward(chain) {
+		d.enterAdjustment(cascade, 0)
+		for place, i := range slices.Backward(cascade) {
 			if missing[i] > 0 {
-				d.spendLast(chain[place:], missing[i])
+				d.spendLast(cascade[place:], missing[i])
 			}
 		}
 	}

@@ -75,8 +75,8 @@ func (d *draft) leaveTombstones(earlier earlierCall, charges []charge) {
 	if earlier.receipt.exists() {
 		d.set(voidedKey(earlier.receipt.key), callTombstone(earlier.receipt.end))
 	}
-	for chain := range d.chains {
-		d.addVoided(d.voidedCosts(chain, d.chargedTo(chain, charges)))
+	for cascade := range d.cascades {
+		d.addVoided(d.voidedCosts(cascade, d.chargedTo(cascade, charges)))
 	}
 }
 
@@ -87,9 +87,9 @@ type voidedCost struct {
 }
 
 // voidedCosts returns a check's cost for each of its periods. With the check, other calls may have
-// spilled. So any limit of its chain can differ by the whole cost.
-func (d *draft) voidedCosts(chain limiter.SpillChain, cost int64) (costs []voidedCost) {
-	for _, i := range chain {
+// spilled. So any limit of its cascade can differ by the whole cost.
+func (d *draft) voidedCosts(cascade limiter.SpillCascade, cost int64) (costs []voidedCost) {
+	for _, i := range cascade {
 		r := &d.rows[i]
 		if r.state == rowDiscarded {
 			continue

@@ -21,8 +21,8 @@ type obstacle struct {
 
 // lacksRoom reports whether too little is left of o's limit for the call.
 func (o *obstacle) lacksRoom() bool {
-	all, speaksForChain := o.Combined()
-	return speaksForChain && !o.Soft && (o.cost.overMax || all.Remaining < o.cost.units)
+	all, speaksForCascade := o.Combined()
+	return speaksForCascade && !o.Soft && (o.cost.overMax || all.Remaining < o.cost.units)
 }
 
 // evidence is what is known of a key besides its counters. Without a verdict, it shows which limits the key has.

@@ -90,7 +90,7 @@ func remediesFor(p *policy.Policy, forms []limiter.Limit, c *policy.Counters, de
 }
 
 // takesSpill reports whether another limit of p spills to the named one. A raise of the first limit of
-// such a chain makes room for the whole call, and leaves the customer's credits alone.
+// such a cascade makes room for the whole call, and leaves the customer's credits alone.
 func takesSpill(p *policy.Policy, name string) bool {
 	own := p.LimitNamed(name)
 	return slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return l.SpillTo != "" && p.LimitNamed(l.SpillTo) == own })

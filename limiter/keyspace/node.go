@@ -72,7 +72,7 @@ func rootOf(level []*node) *node {
 		level = appendBranches(nil, level)
 	}
 
-	// Removals can leave a chain of branches with one child each.
+	// Removals can leave a series of branches with one child each.
 	root := level[0]
 	for len(root.children) == 1 {
 		root = root.children[0]

@@ -72,7 +72,7 @@ func (e *Engine) Adjust(ctx context.Context, a *policy.Adjustment) (policy.Decis
 	return d, nil
 }
 
-// appliedUnits returns what the adjustment p has added to its limit i, or to that limit's chain. A
+// appliedUnits returns what the adjustment p has added to its limit i, or to that limit's cascade. A
 // subtraction that leaves no usage has taken only as much as the survey found.
 func (form *adjusted) appliedUnits(p *part, i int) int64 {
 	units := p.stamp.Adjustment.Units[i]
@@ -80,10 +80,10 @@ func (form *adjusted) appliedUnits(p *part, i int) int64 {
 		return units
 	}
 
-	limits := limiter.SpillChain{i}
-	for _, chain := range p.call.SpillChains() {
-		if slices.Contains(chain, i) {
-			limits = chain
+	limits := limiter.SpillCascade{i}
+	for _, cascade := range p.call.SpillCascades() {
+		if slices.Contains(cascade, i) {
+			limits = cascade
 		}
 	}
 	var before int64

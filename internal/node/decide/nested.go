@@ -68,10 +68,10 @@ func (e *Engine) deduct(ctx context.Context, c *check, r *policy.Request, record
 	}
 
 	// Limits that spill into each other share one cost, and stay in the call together. A limit that was
-	// checked without the rest of its chain could deny what the next one would take.
-	for _, chain := range spillChains(a) {
-		for _, i := range chain {
-			due[i] = due[chain[0]]
+	// checked without the rest of its cascade could deny what the next one would take.
+	for _, cascade := range spillCascades(a) {
+		for _, i := range cascade {
+			due[i] = due[cascade[0]]
 		}
 	}
 

@@ -5,14 +5,14 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// spillChains returns the limits of a that share a cost.
-func spillChains(a *policy.Applied) []limiter.SpillChain {
+// spillCascades returns the limits of a that share a cost.
+func spillCascades(a *policy.Applied) []limiter.SpillCascade {
 	if !a.Plan.Durable() {
 		return nil
 	}
 	call := limiter.Call{Charges: a.Charges(nil)}
 	linkByCounter(call.Charges, a)
-	return call.SpillChains()
+	return call.SpillCascades()
 }
 
 // linkByCounter applies spillingToCounter to the charges of a.

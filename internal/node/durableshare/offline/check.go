@@ -38,8 +38,8 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	for i := range results {
 		results[i], usages[i], rooms[i] = m.evaluate(now, &c, i)
 	}
-	for _, chain := range call.SpillChains() {
-		m.poolChain(now, call, chain, rooms, results, usages)
+	for _, cascade := range call.SpillCascades() {
+		m.poolCascade(now, call, cascade, rooms, results, usages)
 	}
 	for i := range results {
 		if !results[i].Allowed && exceedsCapacity(call, i) {

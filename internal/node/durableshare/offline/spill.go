@@ -10,16 +10,16 @@ import (
 // A call is stored with its whole cost, which the owner divides among limits that spill. The parts in
 // this file only say from which limit's share it is taken meanwhile.
 
-// poolChain replaces the verdicts and usages that evaluate has found for each limit of a chain alone.
+// poolCascade replaces the verdicts and usages that evaluate has found for each limit of a cascade alone.
 // rooms has what each limit is thought to have left on all nodes.
-func (m *Machine) poolChain(now limiter.Instant, call *limiter.Call, chain limiter.SpillChain, rooms []int64, results []limiter.Result, usages []usage) {
+func (m *Machine) poolCascade(now limiter.Instant, call *limiter.Call, cascade limiter.SpillCascade, rooms []int64, results []limiter.Result, usages []usage) {
 	room := func(i int) int64 { return limiter.SpillRoom(rooms[i], 0, call.Charges[i].Limit.Soft) }
 	share := func(i int) int64 { return limiter.SpillRoom(results[i].Remaining, 0, call.Charges[i].Limit.Soft) }
 	var rest, shares int64
 	isFirst := true // a first call may exceed the share
 	cooling := false
 	wait := time.Duration(0)
-	for _, i := range chain {
+	for _, i := range cascade {
 		rest += room(i)
 		shares += share(i)
 		isFirst = isFirst && m.pendingUnits(now, call.Charges[i].ID(call.Subject)) <= 0
@@ -27,30 +27,30 @@ func (m *Machine) poolChain(now limiter.Instant, call *limiter.Call, chain limit
 		wait = max(wait, results[i].RetryAfter)
 	}
 
-	cost := call.Charges[chain[0]].Cost
+	cost := call.Charges[cascade[0]].Cost
 	need := max(cost, 1)
-	parts := chain.Spend(cost, share)
+	parts := cascade.Spend(cost, share)
 	if need > shares {
-		parts = chain.Spend(cost, room)
+		parts = cascade.Spend(cost, room)
 	}
 	fits := need <= shares || (isFirst && need <= rest)
 	allowed := fits && !cooling && cost <= limiter.MaxCount
 	if allowed {
 		wait = 0
 	}
-	for place, i := range chain {
+	for place, i := range cascade {
 		usages[i].units = min(parts[place], maxSpent-m.pendingUnits(now, call.Charges[i].ID(call.Subject)))
 		results[i].Allowed = allowed
 		results[i].RetryAfter = wait
 	}
 }
 
-// exceedsCapacity reports whether limit i and the others of its chain would deny call even if they were unused.
+// exceedsCapacity reports whether limit i and the others of its cascade would deny call even if they were unused.
 func exceedsCapacity(call *limiter.Call, i int) bool {
-	pooled := limiter.SpillChain{i}
-	for _, chain := range call.SpillChains() {
-		if slices.Contains(chain, i) {
-			pooled = chain
+	pooled := limiter.SpillCascade{i}
+	for _, cascade := range call.SpillCascades() {
+		if slices.Contains(cascade, i) {
+			pooled = cascade
 		}
 	}
 
@@ -70,7 +70,7 @@ func (m *Machine) pendingUnits(now limiter.Instant, id limiter.CounterID) int64 
 	return 0
 }
 
-// divideSettlement makes the usages of a new settlement count once in each chain. check may be nil.
+// divideSettlement makes the usages of a new settlement count once in each cascade. check may be nil.
 func (m *Machine) divideSettlement(now limiter.Instant, e, check *entry) {
 	call := &e.call
 	room := func(i int) int64 {
@@ -88,9 +88,9 @@ func (m *Machine) divideSettlement(now limiter.Instant, e, check *entry) {
 		}
 		return check.usage[at].units
 	}
-	for _, chain := range call.SpillChains() {
-		parts := chain.Change(call.Charges[chain[0]].Cost-call.Charged, room, charged)
-		for place, i := range chain {
+	for _, cascade := range call.SpillCascades() {
+		parts := cascade.Change(call.Charges[cascade[0]].Cost-call.Charged, room, charged)
+		for place, i := range cascade {
 			e.usage[i].units = min(parts[place], maxSpent-m.pendingUnits(now, call.Charges[i].ID(call.Subject)))
 		}
 	}
