@@ -65,7 +65,7 @@ func recordInvoices(t *testing.T) {
 	c := startConfigured(t, file, dir)
 	n := c.Node("n1").Node
 	use := func(r policy.Request) policy.Decision {
-		time.Sleep(time.Second) // a timeline orders checks by their time
+		time.Sleep(time.Second) // a chronology orders checks by their time
 		return admit(t, n, r)
 	}
 	openReceipt := func(r policy.Request) {
@@ -105,7 +105,7 @@ func checkInvoices(t *testing.T, n *murmurate.Node, receipts string) {
 		}
 	}
 
-	// Only the timelines show that the tier covered most of this, and only the receipt names its step.
+	// Only the chronologies show that the tier covered most of this, and only the receipt names its step.
 	wantInvoice(t, n, "metered",
 		"acme, month: 63 requests, 2 in excess, until Mar  1 00:00:00",
 		"acme, month: 83 requests, 3 in excess, until Feb  1 00:00:00")

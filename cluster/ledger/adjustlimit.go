@@ -24,9 +24,9 @@ func (p UsagePeriod) wasCharged() bool {
 		return true
 	}
 	if !p.stored.exists() {
-		return p.resetAt == 0 // without a timeline, only a reset can have listed an unused key
+		return p.resetAt == 0 // without a chronology, only a reset can have listed an unused key
 	}
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	return t.lastCheck > 0 || slices.ContainsFunc(t.steps, func(s step) bool { return s.units > 0 })
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// These methods enter a call in the timelines of its rows. They work on cascades of limits, and a limit
-// without spill_to is a cascade by itself. The first limit's timeline gets the whole cost. Whenever the
+// These methods enter a call in the chronologies of its rows. They work on cascades of limits, and a limit
+// without spill_to is a cascade by itself. The first limit's chronology gets the whole cost. Whenever the
 // usage that it spills changes, the difference is passed to the rest of the cascade.
 
 // limitIndexes has the numbers from 0. The cascade of a single limit is a slice of it, and so needs no allocation.
@@ -37,7 +37,7 @@ func (d *draft) cascades(yield func(limiter.SpillCascade) bool) {
 	}
 }
 
-// isLinked reports whether the first limit of a cascade keeps the usage that it spills in its timeline, so
+// isLinked reports whether the first limit of a cascade keeps the usage that it spills in its chronology, so
 // that one call's refund can take back what another has spilled. For that, all of its period must spill
 // to one period of the next limit. Otherwise each call is divided by itself.
 func (d *draft) isLinked(cascade limiter.SpillCascade) bool {
@@ -58,7 +58,7 @@ func (d *draft) planOf(cascade limiter.SpillCascade) plan {
 	return plan{count: l.Count, spills: !l.Soft && d.isLinked(cascade)}
 }
 
-// checkTime returns the time of the call's check in a timeline. A node whose clock is ahead must not
+// checkTime returns the time of the call's check in a chronology. A node whose clock is ahead must not
 // make the checks after its own seem earlier.
 func (d *draft) checkTime() int64 { return milliseconds(min(d.stamp.CheckedAt, d.now.Wall)) }
 
@@ -137,7 +137,7 @@ func (d *draft) spend(cascade limiter.SpillCascade, s *step, units int64) {
 		return
 	}
 
-	// A step that spills takes the whole cost, and its timeline divides that. Any other takes only what fits.
+	// A step that spills takes the whole cost, and its chronology divides that. Any other takes only what fits.
 	before := r.totals()
 	own := units
 	if !s.spills {
@@ -217,8 +217,8 @@ func (d *draft) giveBack(cascade limiter.SpillCascade, charges []charge, units i
 	r := &d.rows[cascade[0]]
 	earlier, _ := findCharge(charges, r.charge.tag)
 
-	// What the check has spilled outside this timeline comes back first. That is all of it if release 0.4
-	// has closed a spent period, and so dropped the timeline.
+	// What the check has spilled outside this chronology comes back first. That is all of it if release 0.4
+	// has closed a spent period, and so dropped the chronology.
 	outside := d.chargedTo(cascade[1:], charges)
 	inside := earlier.units
 	lostSpilled := !r.stored.exists() && r.Used >= r.Count && r.totals().spilled == 0
@@ -246,7 +246,7 @@ func (d *draft) giveBack(cascade limiter.SpillCascade, charges []charge, units i
 // subtract enters a negative adjustment. Credits come back before the allowance.
 func (d *draft) subtract(cascade limiter.SpillCascade, units int64) {
 	for place := len(cascade) - 1; place > 0; place-- {
-		// What the limit before has spilled in its period comes back through that limit's timeline.
+		// What the limit before has spilled in its period comes back through that limit's chronology.
 		d.limitSpilled(cascade[place-1:])
 		spilledHere := d.rows[cascade[place-1]].totals().spilled
 		ofEarlierPeriods := d.rows[cascade[place]].totals().sum() - spilledHere

@@ -22,7 +22,7 @@ type callID struct {
 	repeats uint64
 	// charges are those of the first attempt, once that is voided. Until then its ticket has them.
 	charges []charge
-	// chargedAlone lists what a node that may have started alone has added to each timeline (sumcalls.go).
+	// chargedAlone lists what a node that may have started alone has added to each chronology (sumcalls.go).
 	chargedAlone []charge
 }
 

@@ -15,7 +15,7 @@ type charge struct {
 	end int64
 	// resetAt is when the counter had last been reset, or 0.
 	resetAt int64
-	// step is the id of the check's step in the period's timeline. That step also has the spilled units,
+	// step is the id of the check's step in the period's chronology. That step also has the spilled units,
 	// which the next limit of a cascade was charged. Release 0.4 records neither.
 	step    uint64
 	spilled int64

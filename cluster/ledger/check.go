@@ -37,8 +37,8 @@ func (d *draft) firstAttempt() error {
 		attempt = limiter.AnonymousAttempt
 	}
 
-	// The time of a share's check selects its periods, so the timelines say what the table is charged.
-	// For any other check the table decides first, and the timelines follow.
+	// The time of a share's check selects its periods, so the chronologies say what the table is charged.
+	// For any other check the table decides first, and the chronologies follow.
 	call := d.tableCall()
 	if d.isReconciled() {
 		call.Charges = d.enterReconciled()
@@ -77,7 +77,7 @@ func (d *draft) firstAttempt() error {
 	return nil
 }
 
-// enterDecided enters the check that the table has just admitted. The timelines divide its cost as the table has.
+// enterDecided enters the check that the table has just admitted. The chronologies divide its cost as the table has.
 func (d *draft) enterDecided() {
 	for cascade := range d.cascades {
 		var units int64

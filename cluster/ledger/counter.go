@@ -7,7 +7,7 @@ import (
 )
 
 // A counter's entry has its usage in Units and the end of its period in End. Extra has its reported
-// thresholds, its scope, its periodInfo, its timeline and its tier.
+// thresholds, its scope, its periodInfo, its chronology and its tier.
 
 func counterOf(v Value) limiter.DurableCounter {
 	f := fields{v.Extra}

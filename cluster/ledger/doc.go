@@ -30,7 +30,7 @@
 //
 //   - Entries: kind.go lists their kinds and the file of each, and key.go makes their keys.
 //   - Calls: decide.go leads to check.go, settle.go, refund.go, adjust.go and reset.go.
-//   - Usage: a call loads its periods in row.go, and enters its cost in their timelines in billing.go.
+//   - Usage: a call loads its periods in row.go, and enters its cost in their chronologies in billing.go.
 //   - Records: draft.go, disk.go, replicate.go, pending.go and rollback.go.
 //   - Changes of owner: holding.go, version.go and merge.go, and sum.go for separate clusters.
 //   - Memory: sweep.go, evict.go and room.go.

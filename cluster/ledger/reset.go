@@ -61,7 +61,7 @@ func (d *draft) reset() error {
 		rememberUntil := min(end, d.now.Wall+maxResetMemory)
 		reset := earlier.next(d.now.Wall, rememberUntil)
 		d.set(resetKey(d.call.Subject, c.Tag), reset.value())
-		d.clearTimelines(c, periods[i])
+		d.clearChronologies(c, periods[i])
 		d.recordReset(c, end, reset.at)
 		d.voidMarkedCharges(c)
 	}
@@ -82,21 +82,21 @@ func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
 	d.setUsage(c, u)
 }
 
-// clearTimelines follows a reset. It keeps only the subtractions of the periods that were open, because a
+// clearChronologies follows a reset. It keeps only the subtractions of the periods that were open, because a
 // restore that undoes the reset must not undo those.
-func (d *draft) clearTimelines(c *limiter.Charge, before []UsagePeriod) {
+func (d *draft) clearChronologies(c *limiter.Charge, before []UsagePeriod) {
 	for _, p := range before {
 		isOpen := p.End > d.now.Wall
 		if !isOpen || !p.stored.hasSteps() || !d.keepsUsage() {
 			continue
 		}
-		var cleared timeline
+		var cleared chronology
 		if p.End != never { // a reset frees the memory of a lifetime quota
-			previous := p.readTimeline(nil)
+			previous := p.readChronology(nil)
 			cleared.addSubtractionsOf(&previous)
 		}
-		p.setTimeline(&cleared)
-		d.listTimeline(c, p)
+		p.setChronology(&cleared)
+		d.listChronology(c, p)
 	}
 }
 

@@ -56,7 +56,7 @@ func (d *draft) usageOfCounter(counter Key, salt uint64) usageEntry {
 // e is the backup's entry that has p, and own has the cluster's periods of the same counter. settled has the
 // receipts that are open in the backup, but were settled since.
 func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled []receipt) {
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	before := t.totals()
 	for _, r := range settled {
 		d.replaySettlement(&t, p, e, r)
@@ -64,23 +64,23 @@ func (d *draft) updatePeriod(p *UsagePeriod, e Entry, own *usageEntry, settled [
 	var current UsagePeriod
 	if i, found := own.find(p.End); found {
 		current = own.periods[i]
-		ownTimeline := current.readTimeline(nil)
-		t.addSubtractionsOf(&ownTimeline)
+		ownChronology := current.readChronology(nil)
+		t.addSubtractionsOf(&ownChronology)
 	}
 	if after := t.totals(); after != before {
 		p.Used += after.used() - before.used()
-		p.setTimeline(&t)
+		p.setChronology(&t)
 	}
 	if d.differsOnlyByVoids(periodID{limitOf(e.Key), p.End}, p.Used-current.Used) {
 		// The backup is higher only by checks that were taken back. Empty it, so that the book's count stays.
 		p.Used = 0
-		p.stored = storedTimeline{}
+		p.stored = storedChronology{}
 	}
 }
 
-// replaySettlement enters in t, the timeline of the period p of the backup's entry e, a settlement that was made
+// replaySettlement enters in t, the chronology of the period p of the backup's entry e, a settlement that was made
 // after the backup. r is the receipt as the backup has it, which is still open.
-func (d *draft) replaySettlement(t *timeline, p *UsagePeriod, e Entry, r receipt) {
+func (d *draft) replaySettlement(t *chronology, p *UsagePeriod, e Entry, r receipt) {
 	estimate, found := findCharge(r.charges, e.Key.Tag)
 	sameGeneration := e.IsUsage() || r.scope.Generation == scopeOf(e.Value).Generation
 	if !found || !sameGeneration || estimate.end != p.End {
@@ -225,7 +225,7 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 	return raised, nil
 }
 
-// restoredBase returns the one of two counters whose periodInfo the restored period gets. The timeline
+// restoredBase returns the one of two counters whose periodInfo the restored period gets. The chronology
 // belongs to the higher count, and the limit to the later check.
 func restoredBase(own, saved Value, end int64) Value {
 	if own.End != end || own.Extra == "" {
@@ -238,15 +238,15 @@ func restoredBase(own, saved Value, end int64) Value {
 		return own
 	}
 
-	savedTimeline := savedInfo.readTimeline(nil)
-	if lastCheck := info.readTimeline(nil).lastCheck; lastCheck >= savedTimeline.lastCheck {
-		savedTimeline.lastCheck = lastCheck
+	savedChronology := savedInfo.readChronology(nil)
+	if lastCheck := info.readChronology(nil).lastCheck; lastCheck >= savedChronology.lastCheck {
+		savedChronology.lastCheck = lastCheck
 	} else {
 		info.Count = savedInfo.Count
 		info.Anchor = savedInfo.Anchor
 		info.Tier = savedInfo.Tier
 	}
-	info.setTimeline(&savedTimeline)
+	info.setChronology(&savedChronology)
 	return own.withPeriodInfo(info)
 }
 

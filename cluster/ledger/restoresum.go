@@ -209,7 +209,7 @@ func (r *restoration) store(before, after *Book) {
 	}
 }
 
-// inSavedPeriod returns a counter with the period and the timeline of the backup's. The new cluster had none of
+// inSavedPeriod returns a counter with the period and the chronology of the backup's. The new cluster had none of
 // the overrides, and so knew neither the key's plan nor its billing day.
 func inSavedPeriod(own, saved Value) Value {
 	info, hasInfo := periodInfoOf(own)
@@ -258,7 +258,7 @@ func (r *restoration) refundedSince(e Entry, settled []receipt) (units int64) {
 
 // unappliedSubtractions returns what the subtractions of a period could not take, because its usage had reached zero.
 func unappliedSubtractions(p UsagePeriod) int64 {
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	uncut := t.summary.sum()
 	for _, s := range t.steps {
 		uncut += s.units

@@ -24,7 +24,7 @@ func (r *restoration) restoreTotals(entries []Entry) {
 		own := transferTotalOf(r.get(e.Key))
 		isHigher := saved.units > own.units
 		if saved.isOfSource() && r.repeatRelease(e.Key, saved) {
-			isHigher = saved.units >= own.units // the timeline may no longer show the book's own release
+			isHigher = saved.units >= own.units // the chronology may no longer show the book's own release
 		}
 		saved.unrestored = own.unrestored // it describes the book, and not the backup's
 		if isHigher && saved != own {
@@ -34,7 +34,7 @@ func (r *restoration) restoreTotals(entries []Entry) {
 }
 
 // repeatRelease subtracts from the book's count of a source what only the backup has released, because the backup's
-// destination has those units. It reports whether it has changed the timeline.
+// destination has those units. It reports whether it has changed the chronology.
 func (r *restoration) repeatRelease(totalKey Key, saved transferTotal) bool {
 	key := Key{Subject: totalKey.Subject, Tag: saved.tag, Algorithm: saved.algorithm}
 	account := usageKey(key, r.m.policies(saved.scope.Policy).Salt)
@@ -51,7 +51,7 @@ func (r *restoration) repeatRelease(totalKey Key, saved transferTotal) bool {
 		}
 		p = listed.periods[i]
 	}
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	if saved.hasStepIn(&t) || (saved.mayBeInSummaryOf(&t) && t.summary.subtracted >= saved.units) {
 		return false
 	}
@@ -71,7 +71,7 @@ func (r *restoration) repeatRelease(totalKey Key, saved transferTotal) bool {
 	t.shorten(0)
 	t.summary.subtracted += missing
 	t.summary.until = max(t.summary.until, saved.subtractedAt)
-	p.setTimeline(&t)
+	p.setChronology(&t)
 
 	staysInCounter := inCounter && p.Used > 0
 	switch {

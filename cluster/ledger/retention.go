@@ -85,14 +85,14 @@ func (r *Retention) KeptUntil(e Entry, stored Descriptions) int64 {
 	return e.End + int64(r.ByTag[e.Key.Tag])
 }
 
-// emptiedKeptUntil returns when to delete a usage entry that has only the timeline of a lifetime quota
+// emptiedKeptUntil returns when to delete a usage entry that has only the chronology of a lifetime quota
 // without usage. For any other entry it returns the highest time.
 func emptiedKeptUntil(v Value) int64 {
 	if hasKeyText(v) || oldestPeriod(v).End != never {
 		return math.MaxInt64
 	}
 	lifetime := usageOf(v, nil).periods[0]
-	t := lifetime.readTimeline(nil)
+	t := lifetime.readChronology(nil)
 	if t.totals().spilled > 0 {
 		return math.MaxInt64
 	}

@@ -7,21 +7,21 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A call that changes usage loads a row for each durable limit, changes their timelines (billing.go), and
-// saves them. The counters follow from the timelines.
+// A call that changes usage loads a row for each durable limit, changes their chronologies (billing.go), and
+// saves them. The counters follow from the chronologies.
 
 // row is the period of one limit that a call changes. Its Used is the usage before the call.
 type row struct {
 	periodInfo
-	timeline
+	chronology
 	// limit is the index of the call's charge.
 	limit int
 	state rowState
 	// charge has the period, and what the call has added to its steps or removed from them.
 	charge charge
-	// wasListed is set if an open period's timeline was in the usage entry, for want of a counter.
+	// wasListed is set if an open period's chronology was in the usage entry, for want of a counter.
 	wasListed bool
-	// earlierCheck is the lastCheck of the timeline before the call.
+	// earlierCheck is the lastCheck of the chronology before the call.
 	earlierCheck int64
 }
 
@@ -44,7 +44,7 @@ func (d *draft) newRow(i int) *row {
 		}
 	}
 	r := &d.rows[i]
-	*r = row{limit: i, timeline: timeline{steps: r.steps[:0]}, charge: noCharge(d.call.Charges[i].Tag)}
+	*r = row{limit: i, chronology: chronology{steps: r.steps[:0]}, charge: noCharge(d.call.Charges[i].Tag)}
 	return r
 }
 
@@ -69,12 +69,12 @@ func (d *draft) loadOpenRow(i int) *row {
 		r.periodInfo, r.wasListed = d.infoOfUnusedPeriod(c, end)
 	}
 	r.Used = used
-	r.loadTimeline(c.Limit)
+	r.loadChronology(c.Limit)
 	return r
 }
 
-// infoOfUnusedPeriod returns the periodInfo of a period without usage, and whether it has a timeline nevertheless.
-func (d *draft) infoOfUnusedPeriod(c *limiter.Charge, end int64) (info periodInfo, hasTimeline bool) {
+// infoOfUnusedPeriod returns the periodInfo of a period without usage, and whether it has a chronology nevertheless.
+func (d *draft) infoOfUnusedPeriod(c *limiter.Charge, end int64) (info periodInfo, hasChronology bool) {
 	info = d.newPeriodInfo(c, Value{End: end})
 	for _, p := range d.periods(c) {
 		switch {
@@ -82,16 +82,16 @@ func (d *draft) infoOfUnusedPeriod(c *limiter.Charge, end int64) (info periodInf
 			info.Start = max(info.Start, p.End) // after a change of the billing day, that is later than the calendar says
 		case p.End == end && p.stored.exists():
 			// Unlike a counter, the usage entry outlasts a reset of the whole policy.
-			t := p.readTimeline(nil)
+			t := p.readChronology(nil)
 			isSinceReset := uint64(t.latest()) >= d.stamp.Scope.Generation // both are in Unix ms
 			if isSinceReset {
 				info.UsagePeriod = p
 				info.resetAt = 0
-				hasTimeline = true
+				hasChronology = true
 			}
 		}
 	}
-	return info, hasTimeline
+	return info, hasChronology
 }
 
 // loadRowOfCheck loads the period in which the call's check counts. charges are those of the check, as far
@@ -131,8 +131,8 @@ func (d *draft) loadClosedRow(i int, earlier charge) {
 	} else {
 		r.periodInfo, _ = d.infoOfUnusedPeriod(c, earlier.end)
 	}
-	r.loadTimeline(c.Limit)
-	if r.lacksTimeline() {
+	r.loadChronology(c.Limit)
+	if r.lacksChronology() {
 		// The times of its checks are not known, so a late one must not pass for the latest.
 		r.lastCheck = milliseconds(r.End)
 		r.steps[0].until = r.lastCheck
@@ -140,10 +140,10 @@ func (d *draft) loadClosedRow(i int, earlier charge) {
 	}
 }
 
-func (r *row) loadTimeline(l *limiter.Limit) {
-	r.timeline = r.readTimeline(r.steps)
+func (r *row) loadChronology(l *limiter.Limit) {
+	r.chronology = r.readChronology(r.steps)
 	r.earlierCheck = r.lastCheck
-	if r.lacksTimeline() {
+	if r.lacksChronology() {
 		// Only the call says whether a late check should push this usage to the next limit.
 		r.steps[0].spills = l.SpillTo != "" && !l.Soft && r.Used <= r.Count
 	}
@@ -168,7 +168,7 @@ func (d *draft) save() {
 		r := d.openRow(i)
 		if r != nil {
 			d.noteTier(r)
-			r.setTimeline(&r.timeline)
+			r.setChronology(&r.chronology)
 		}
 		d.setCounter(c, d.limits[i], r)
 
@@ -176,11 +176,11 @@ func (d *draft) save() {
 		switch {
 		case r == nil:
 		case !hasCounter && r.outlastsCounter(c.Limit):
-			d.listTimeline(c, r.UsagePeriod)
+			d.listChronology(c, r.UsagePeriod)
 		case r.wasListed:
-			// The counter has the timeline now, or none is needed, so the usage entry must lose its copy.
-			r.stored = storedTimeline{}
-			d.listTimeline(c, r.UsagePeriod)
+			// The counter has the chronology now, or none is needed, so the usage entry must lose its copy.
+			r.stored = storedChronology{}
+			d.listChronology(c, r.UsagePeriod)
 		}
 	}
 	for i := range d.rows {
@@ -206,7 +206,7 @@ func (d *draft) openRow(i int) *row {
 	return nil
 }
 
-// outlastsCounter reports whether the timeline is needed although the period has no usage. Checks alone
+// outlastsCounter reports whether the chronology is needed although the period has no usage. Checks alone
 // do not cause that, because invented keys would then take memory without taking room in the table.
 func (r *row) outlastsCounter(l *limiter.Limit) bool {
 	if l.Align == limiter.AlignFirst && r.Used == 0 {
@@ -215,8 +215,8 @@ func (r *row) outlastsCounter(l *limiter.Limit) bool {
 	return r.subtractedUntil(never) > 0 || r.totals().spilled > 0
 }
 
-// listTimeline puts an open period, with its timeline but without its usage, in c's usage entry.
-func (d *draft) listTimeline(c *limiter.Charge, p UsagePeriod) {
+// listChronology puts an open period, with its chronology but without its usage, in c's usage entry.
+func (d *draft) listChronology(c *limiter.Charge, p UsagePeriod) {
 	u := d.usage(c)
 	p.Used = 0
 	u.replace(p)
@@ -235,7 +235,7 @@ func (d *draft) saveClosed(r *row) {
 	}
 	p := r.UsagePeriod
 	p.Used += r.change()
-	p.setTimeline(&r.timeline)
+	p.setChronology(&r.chronology)
 
 	key := c.ID(d.call.Subject)
 	counter := d.get(key)
@@ -250,7 +250,7 @@ func (d *draft) saveClosed(r *row) {
 		d.set(key, counter)
 	}
 
-	// An ended counter without usage is swept at once, but a late call may still need its timeline.
+	// An ended counter without usage is swept at once, but a late call may still need its chronology.
 	staysInCounter := inCounter && (p.Used > 0 || !r.outlastsCounter(c.Limit))
 
 	// After a restore or a merge, the period can be in both places.

@@ -143,7 +143,7 @@ func (d *draft) takeCharges(cascade limiter.SpillCascade) (charges []charge) {
 	return charges
 }
 
-// appendCorrections appends what the settlement has added to each timeline.
+// appendCorrections appends what the settlement has added to each chronology.
 func (d *draft) appendCorrections(corrections []charge) []charge {
 	for i := range d.durableCharges {
 		if r := &d.rows[i]; r.state != rowDiscarded {

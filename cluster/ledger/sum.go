@@ -93,7 +93,7 @@ func (b *Book) indexed(now int64) *indexedBook {
 	return x
 }
 
-// periods returns those that have usage or a timeline.
+// periods returns those that have usage or a chronology.
 func (b *indexedBook) periods() map[periodID]UsagePeriod {
 	all := make(map[periodID]UsagePeriod)
 	for key, value := range b.entries.all {

@@ -15,7 +15,7 @@ type periodSum struct {
 	// override or an upgrade which only one cluster has seen causes no excess.
 	plan plan
 	// subtractions has those of all, so that a later restore does not undo them.
-	subtractions timeline
+	subtractions chronology
 }
 
 type periodSums map[periodID]*periodSum
@@ -29,7 +29,7 @@ func (sums periodSums) of(id periodID) *periodSum {
 
 // include takes all but the usage of one book's period. separate says that no other book has what it has spilled.
 func (s *periodSum) include(p UsagePeriod, separate bool) {
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	s.subtractions.addSubtractionsOf(&t)
 	if p.Used == 0 {
 		return
@@ -51,12 +51,12 @@ func (s *periodSum) include(p UsagePeriod, separate bool) {
 
 // applyTo gives p the sum. It returns by how much the next limit must grow, which is 0 unless maySpill is set.
 func (s *periodSum) applyTo(p *UsagePeriod, maySpill bool) (spilled int64) {
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	t.addSubtractionsOf(&s.subtractions)
 	p.Count = max(p.Count, s.plan.count)
 	p.Used = min(max(s.used, 0), maxUnits)
 	if maySpill && s.plan.spills {
-		// Give the timeline the whole cost of all calls, and let it divide that between this limit and the next.
+		// Give the chronology the whole cost of all calls, and let it divide that between this limit and the next.
 		missing := s.used + s.spilled - t.totals().sum()
 		if missing > 0 {
 			last := t.last(s.plan, 0)
@@ -68,7 +68,7 @@ func (s *periodSum) applyTo(p *UsagePeriod, maySpill bool) (spilled int64) {
 		spilled = t.totals().spilled - s.spilled
 	}
 	t.fit(p.Used, p.Count)
-	p.setTimeline(&t)
+	p.setChronology(&t)
 	return spilled
 }
 

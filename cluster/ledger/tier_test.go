@@ -32,7 +32,7 @@ func TestCountersOfATierShareTheirExtra(t *testing.T) {
 	key := (&limiter.Charge{Limit: &deskQuota, Tag: deskQuota.Tag()}).ID(limiter.Subject{Lo: 1})
 	var extras []string
 	for _, until := range []int64{1000, 2000} {
-		info := periodInfo{UsagePeriod: UsagePeriod{End: day, Used: 1, Tier: "pro", stored: storedTimeline{single: packStep(&step{until: until})}}}
+		info := periodInfo{UsagePeriod: UsagePeriod{End: day, Used: 1, Tier: "pro", stored: storedChronology{single: packStep(&step{until: until})}}}
 		counter := Value{End: day, Units: 1}.WithScope(listedScope).withPeriodInfo(info)
 		extras = append(extras, counter.Extra)
 

@@ -41,7 +41,7 @@ func OfferOf(r *limiter.Result) Offer {
 // transferTotal is the decoded entry of a running total. The entry has the units in Units.
 type transferTotal struct {
 	units int64
-	// subtractedAt is the time of the source's latest release in its timeline. It is 0 at a destination.
+	// subtractedAt is the time of the source's latest release in its chronology. It is 0 at a destination.
 	subtractedAt int64
 	// scope, tag and algorithm are those of the counter.
 	scope     limiter.CounterScope
@@ -75,12 +75,12 @@ func (t transferTotal) value() Value {
 
 func (t transferTotal) isOfSource() bool { return t.subtractedAt != 0 }
 
-// hasStepIn reports whether a timeline has a step for the latest release of a source's total.
-func (t transferTotal) hasStepIn(in *timeline) bool {
+// hasStepIn reports whether a chronology has a step for the latest release of a source's total.
+func (t transferTotal) hasStepIn(in *chronology) bool {
 	return slices.ContainsFunc(in.steps, func(s step) bool { return s.isSubtraction() && s.until == t.subtractedAt })
 }
 
-func (t transferTotal) mayBeInSummaryOf(in *timeline) bool {
+func (t transferTotal) mayBeInSummaryOf(in *chronology) bool {
 	return in.summary.subtracted > 0 && t.subtractedAt <= in.summary.until
 }
 
@@ -125,7 +125,7 @@ func (d *draft) offer(t *limiter.Transfer) error {
 
 		var estimated int64
 		estimated, o.Partial = d.estimatedIn(c, p.End)
-		steps := p.readTimeline(nil)
+		steps := p.readChronology(nil)
 		o.Total = d.released(transferKey(d.call.Subject, c.Tag, t.Pair, o.Period), &steps) + max(p.Used-estimated, 0)
 		d.results[i] = o.result(d.results[i].Source)
 	}
@@ -170,11 +170,11 @@ func (d *draft) estimatedIn(c *limiter.Charge, end int64) (units int64, found bo
 	return units, found
 }
 
-// released returns how many units the timeline of a source has released.
+// released returns how many units the chronology of a source has released.
 //
 // A merge takes the higher of two totals, but also the higher of two counts. So it can pair a total with a count
 // from before that release. Such a count still has the units, and they must not be offered twice.
-func (d *draft) released(key Key, t *timeline) int64 {
+func (d *draft) released(key Key, t *chronology) int64 {
 	total := transferTotalOf(d.get(key))
 	if total.mayBeInSummaryOf(t) || total.hasStepIn(t) {
 		return total.units
@@ -277,7 +277,7 @@ func (d *draft) release(t *limiter.Transfer) error {
 		}
 
 		key := transferKey(d.call.Subject, c.Tag, t.Pair, p)
-		before := d.released(key, &r.timeline)
+		before := d.released(key, &r.chronology)
 		units := min(d.stamp.Adjustment.Units[i]-before, r.Used)
 		if units <= 0 {
 			r.state = rowDiscarded

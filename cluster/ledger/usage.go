@@ -128,7 +128,7 @@ func (d *draft) storeKey(c *limiter.Charge, p UsagePeriod) {
 	u := d.usage(c)
 	u.key = d.stamp.Key
 	p.Used = 0
-	p.stored = storedTimeline{}
+	p.stored = storedChronology{}
 	u.add(p)
 	d.setUsage(c, u)
 }

@@ -16,7 +16,7 @@ const maxListedPeriods = MaxUsagePeriods + 1
 // policy in Units, and never expires. The sweep deletes its periods, and with the last of them the entry.
 //
 // An open period is in the counter. It is listed here too, without usage, to record a reset, or to keep
-// the key or a timeline.
+// the key or a chronology.
 type usageEntry struct {
 	// policy is the Scope.Policy of the counter.
 	policy        uint64
@@ -73,8 +73,8 @@ func usageOf(v Value, buf []UsagePeriod) usageEntry {
 	}
 	for range min(f.next(), maxListedPeriods) {
 		i, found := u.find(unpackDuration(f.next()))
-		stored := f.storedTimeline()
-		if found { // release 0.4 deletes a period without its timeline
+		stored := f.storedChronology()
+		if found { // release 0.4 deletes a period without its chronology
 			u.periods[i].stored = stored
 		}
 	}
@@ -114,9 +114,9 @@ func (u *usageEntry) value() Value {
 	b = appendText(b, u.currency)
 	b = appendPeriods(b, periods)
 	hasFurtherFields := u.later != "" || slices.ContainsFunc(periods, func(p UsagePeriod) bool { return p.Tier != "" })
-	if timelines, count := encodeTimelines(periods); count > 0 || hasFurtherFields {
+	if chronologies, count := encodeChronologies(periods); count > 0 || hasFurtherFields {
 		b = appendFields(b, count)
-		b = append(b, timelines...)
+		b = append(b, chronologies...)
 	}
 	if hasFurtherFields {
 		b = appendTiers(b, periods)
@@ -147,12 +147,12 @@ func appendPeriods(b []byte, periods []UsagePeriod) []byte {
 	return b
 }
 
-// detailedPeriods is how many of an entry's periods keep the steps of their timelines.
+// detailedPeriods is how many of an entry's periods keep the steps of their chronologies.
 const detailedPeriods = 4
 
-// encodeTimelines returns the timelines of some periods, each after its End. Late calls are rare in
+// encodeChronologies returns the chronologies of some periods, each after its End. Late calls are rare in
 // older periods, so those keep only what their figures need.
-func encodeTimelines(periods []UsagePeriod) (b []byte, count uint64) {
+func encodeChronologies(periods []UsagePeriod) (b []byte, count uint64) {
 	hasLaterUsage := false
 	for i, p := range slices.Backward(periods) {
 		if hasLaterUsage {
@@ -162,9 +162,9 @@ func encodeTimelines(periods []UsagePeriod) (b []byte, count uint64) {
 
 		isOld := i < len(periods)-detailedPeriods
 		if isOld && p.stored.hasSteps() {
-			t := p.readTimeline(nil)
+			t := p.readChronology(nil)
 			t.shorten(0)
-			p.setTimeline(&t)
+			p.setChronology(&t)
 		}
 		if p.stored.exists() {
 			b = appendFields(b, packDuration(p.End))
@@ -191,7 +191,7 @@ func (u *usageEntry) add(p UsagePeriod) *UsagePeriod {
 	return &u.periods[i]
 }
 
-// replace is like add, but p has the period's usage, count and timeline.
+// replace is like add, but p has the period's usage, count and chronology.
 func (u *usageEntry) replace(p UsagePeriod) {
 	listed := u.add(p)
 	p.keep = listed.keep

@@ -20,7 +20,7 @@ type UsagePeriod struct {
 	keep int64
 	// resetAt is when the key was last reset in the period, or 0.
 	resetAt int64
-	stored  storedTimeline
+	stored  storedChronology
 }
 
 // NewUsagePeriod returns the unused period of l that has the given end.
@@ -50,7 +50,7 @@ func (p *UsagePeriod) Excess() int64 {
 	if excess == 0 || !p.stored.hasSteps() {
 		return excess
 	}
-	t := p.readTimeline(nil)
+	t := p.readChronology(nil)
 	return min(excess, t.totals().uncovered)
 }
 
@@ -65,12 +65,12 @@ func (p *UsagePeriod) applyLimit(l *limiter.Limit) {
 // HasKeepUsage reports whether any call of the period had a keep_usage.
 func (p *UsagePeriod) HasKeepUsage() bool { return p.keep > 0 }
 
-// hasFigures reports whether p has usage or a timeline.
+// hasFigures reports whether p has usage or a chronology.
 func (p *UsagePeriod) hasFigures() bool { return p.Used > 0 || p.stored.exists() }
 
-// lacksTimeline reports whether p has usage whose steps are not known. Release 0.4 stores none, and an old
+// lacksChronology reports whether p has usage whose steps are not known. Release 0.4 stores none, and an old
 // period loses its single step.
-func (p *UsagePeriod) lacksTimeline() bool { return p.Used > 0 && !p.stored.exists() }
+func (p *UsagePeriod) lacksChronology() bool { return p.Used > 0 && !p.stored.exists() }
 
 // mergedWith combines two records of one period. The one with more usage has seen the later check.
 func (p UsagePeriod) mergedWith(other UsagePeriod) UsagePeriod {
@@ -103,7 +103,7 @@ func periodInfoOf(counter Value) (info periodInfo, found bool) {
 	f.skip(counterFields)
 	info = f.periodInfo(counter)
 	if f.rest != "" {
-		info.stored = f.storedTimeline()
+		info.stored = f.storedChronology()
 		info.Tier = f.text()
 	}
 	info.stored.single = cmp.Or(counter.single, info.stored.single)
@@ -111,7 +111,7 @@ func periodInfoOf(counter Value) (info periodInfo, found bool) {
 	return info, found
 }
 
-// periodInfo reads all but the timeline and the tier, which follow them.
+// periodInfo reads all but the chronology and the tier, which follow them.
 func (f *fields) periodInfo(counter Value) (info periodInfo) {
 	info.End = counter.End
 	info.Used = counter.Units
@@ -137,7 +137,7 @@ func (v Value) withPeriodInfo(info periodInfo) Value {
 
 	// Skip the old fields. What then remains in f is from a later release.
 	f.periodInfo(v)
-	f.storedTimeline()
+	f.storedChronology()
 	f.text() // the tier
 
 	b = appendFields(b, packDuration(info.End-info.Start), packDuration(info.Following), packDuration(info.keep))
@@ -148,7 +148,7 @@ func (v Value) withPeriodInfo(info periodInfo) Value {
 	v.single = info.stored.single
 	hasFurtherFields := info.Tier != "" || f.rest != ""
 	if info.stored.hasSteps() || hasFurtherFields {
-		b = storedTimeline{steps: info.stored.steps}.append(b)
+		b = storedChronology{steps: info.stored.steps}.append(b)
 	}
 	if hasFurtherFields {
 		b = appendText(b, info.Tier)

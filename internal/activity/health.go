@@ -15,7 +15,7 @@ type Health struct {
 	Zone string `json:"zone,omitempty"`
 	// Listeners names the optional listeners that are on.
 	Listeners []string `json:"listeners,omitempty"`
-	// Started is on the node's timeline.
+	// Started is on the node's time axis.
 	Started         time.Duration `json:"started"`
 	Keys            int           `json:"keys"`
 	ChecksPerSecond float64       `json:"checks_per_second"`

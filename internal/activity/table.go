@@ -18,7 +18,7 @@ const (
 // Recorded counts the nodes that recorded a tick. It tells no traffic from no data.
 var Recorded = Key{Kind: "recorded"}
 
-// Tick numbers the intervals of TickLength on one node's timeline. It can be negative.
+// Tick numbers the intervals of TickLength on one node's time axis. It can be negative.
 type Tick int64
 
 // Ticks returns the whole ticks in d.

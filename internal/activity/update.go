@@ -19,7 +19,7 @@ type Request struct {
 // Update is a node's news about itself.
 type Update struct {
 	Process ProcessID `json:"process"`
-	// Now is the time on its timeline.
+	// Now is the time on its time axis.
 	Now     time.Duration `json:"now"`
 	Records Block         `json:"records"`
 	Health  Health        `json:"health"`
@@ -36,7 +36,7 @@ func RandomID() uint64 { return rand.Uint64() } //nolint:gosec // it only has to
 type Lineage struct {
 	// ID is zero for a history that must not be copied.
 	ID uint64 `json:"id"`
-	// Began is on the timeline of the node that holds the history. Each skipped round makes it
+	// Began is on the time axis of the node that holds the history. Each skipped round makes it
 	// later, so the history that seems the oldest is the most complete.
 	Began time.Duration `json:"began"`
 	// Skipped is set if rounds were skipped. The history may lack members that have gone since.

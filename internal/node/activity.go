@@ -17,7 +17,7 @@ type reporter struct {
 	counts  activity.Counts
 	records *activity.Recorder
 	process activity.ProcessID
-	origin  time.Time // of the timeline
+	origin  time.Time // of the time axis
 }
 
 // newReporter returns nil if no member can ask for a report, or if the node belongs to a server, which

@@ -65,7 +65,7 @@ func (m *seen) restarted(c *contact) bool {
 
 func newEventLog() *eventLog { return &eventLog{Members: make(map[string]*seen)} }
 
-// replace takes over the log of a node whose timeline is behind this one's by ahead.
+// replace takes over the log of a node whose time axis is behind this one's by ahead.
 func (l *eventLog) replace(other *eventLog, now, ahead time.Duration) {
 	l.Entries = other.Entries
 	l.Members = other.Members

@@ -74,7 +74,7 @@ func TestLatencyOfTheWindowWeighsEachCheck(t *testing.T) {
 	}
 }
 
-// Updates are lost, repeated and delayed, and the history is copied between timelines.
+// Updates are lost, repeated and delayed, and the history is copied between time axes.
 func TestEachRecordIsAddedOnce(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))

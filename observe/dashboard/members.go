@@ -40,7 +40,7 @@ type contact struct {
 	health  activity.Health
 	lineage activity.Lineage
 	heard   time.Duration
-	ahead   time.Duration // of this node's timeline, compared with the member's
+	ahead   time.Duration // of this node's time axis, compared with the member's
 
 	failures, refusals int // since the last update
 	saidGoodbye        bool

@@ -30,7 +30,7 @@ type Service struct {
 	options Options
 	calls   *peercall.Exchange
 	process activity.ProcessID
-	// origin is the zero of this node's timeline. It is a whole minute, so that steps begin at
+	// origin is the zero of this node's time axis. It is a whole minute, so that steps begin at
 	// round times, and at the same times on nodes whose clocks agree.
 	origin  time.Time
 	started time.Duration
@@ -59,7 +59,7 @@ func Start(o Options) *Service {
 	return start(o, now, now.Sub(now.Truncate(time.Minute)))
 }
 
-// start begins a timeline on which now is the time started.
+// start begins a time axis on which now is the time started.
 func start(o Options, now time.Time, started time.Duration) *Service {
 	s := &Service{
 		options: o, calls: (*node.Node)(o.Node).Calls(), process: activity.ProcessID(activity.RandomID()),
@@ -97,7 +97,7 @@ func (s *Service) totals() map[activity.Key]uint64 {
 	return totals
 }
 
-// now returns the time on this node's timeline, which is monotonic.
+// now returns the time on this node's time axis, which is monotonic.
 func (s *Service) now() time.Duration { return time.Since(s.origin) }
 
 // isClient reports the node's present role, which can change if it has no data directory.

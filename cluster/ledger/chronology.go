@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// timeline lists what has happened in one period of a counter, in the order of the checks' times. All
+// chronology lists what has happened in one period of a counter, in the order of the checks' times. All
 // figures of the period follow from it. A late check, settlement or void changes the step of its check,
 // so the figures do not depend on the order of delivery.
 //
@@ -13,9 +13,9 @@ import (
 //
 //   - Each step has its own id, which is at most lastID.
 //   - A step never changes between usage and subtraction, so the units of usage are never negative.
-//   - The totals of a timeline that was read agree with its period's Used; see [timeline.fit].
-//   - A stored timeline has at most maxSteps steps.
-type timeline struct {
+//   - The totals of a chronology that was read agree with its period's Used; see [chronology.fit].
+//   - A stored chronology has at most maxSteps steps.
+type chronology struct {
 	// summary stands for the steps before those in the list.
 	summary summary
 	steps   []step
@@ -25,10 +25,10 @@ type timeline struct {
 	lastCheck int64
 }
 
-// maxSteps bounds a timeline, because a caller can change its plan with every check.
+// maxSteps bounds a chronology, because a caller can change its plan with every check.
 const maxSteps = 16
 
-// maxUnits keeps the sum of a timeline's steps from overflowing.
+// maxUnits keeps the sum of a chronology's steps from overflowing.
 const maxUnits = 1 << 58
 
 // step is the usage of consecutive calls under one plan, or one subtraction.
@@ -99,7 +99,7 @@ func takeFrom(number *int64, units int64) (rest int64) {
 	return units - taken
 }
 
-func (t *timeline) totals() totals {
+func (t *chronology) totals() totals {
 	result := t.summary.totals
 	for i := range t.steps {
 		result = result.after(&t.steps[i])
@@ -108,7 +108,7 @@ func (t *timeline) totals() totals {
 }
 
 // latest returns the time of the last event.
-func (t *timeline) latest() int64 {
+func (t *chronology) latest() int64 {
 	latest := t.summary.until
 	for i := range t.steps {
 		latest = max(latest, t.steps[i].until)
@@ -117,7 +117,7 @@ func (t *timeline) latest() int64 {
 }
 
 // subtractedUntil returns the sum of the subtractions up to a time. It includes all those of the summary.
-func (t *timeline) subtractedUntil(at int64) int64 {
+func (t *chronology) subtractedUntil(at int64) int64 {
 	sum := t.summary.subtracted
 	for i := range t.steps {
 		if s := &t.steps[i]; s.isSubtraction() && s.until <= at {
@@ -128,7 +128,7 @@ func (t *timeline) subtractedUntil(at int64) int64 {
 }
 
 // find returns the step of a charge, or nil if that is in the summary.
-func (t *timeline) find(id uint64) *step {
+func (t *chronology) find(id uint64) *step {
 	id = max(id, 1) // charges need not name the first step
 	i := slices.IndexFunc(t.steps, func(s step) bool { return s.id == id && !s.isSubtraction() })
 	if i < 0 {
@@ -138,13 +138,13 @@ func (t *timeline) find(id uint64) *step {
 }
 
 // last returns the step for usage that follows all other events.
-func (t *timeline) last(p plan, at int64) *step {
+func (t *chronology) last(p plan, at int64) *step {
 	at = max(at, t.latest())
 	return t.stepBefore(len(t.steps), p, at)
 }
 
 // at returns the step for a check that may be earlier than others.
-func (t *timeline) at(p plan, at int64) *step {
+func (t *chronology) at(p plan, at int64) *step {
 	i := slices.IndexFunc(t.steps, func(s step) bool { return s.until >= at })
 	if i < 0 {
 		return t.last(p, at)
@@ -159,7 +159,7 @@ func (t *timeline) at(p plan, at int64) *step {
 }
 
 // stepBefore returns the step for usage just before step i. That is a neighbor with the same plan, or a new step.
-func (t *timeline) stepBefore(i int, p plan, at int64) *step {
+func (t *chronology) stepBefore(i int, p plan, at int64) *step {
 	for _, j := range [...]int{i, i - 1} {
 		if j < 0 || j >= len(t.steps) {
 			continue
@@ -179,7 +179,7 @@ func (s *step) include(at int64) {
 
 func (s *step) add(units int64) { s.units = min(s.units+units, maxUnits) }
 
-func (t *timeline) insert(i int, s step) *step {
+func (t *chronology) insert(i int, s step) *step {
 	t.lastID++
 	s.id = t.lastID
 	t.steps = slices.Insert(t.steps, i, s)
@@ -187,7 +187,7 @@ func (t *timeline) insert(i int, s step) *step {
 }
 
 // remove takes back units that were added to a step.
-func (t *timeline) remove(id uint64, units int64) {
+func (t *chronology) remove(id uint64, units int64) {
 	if s := t.find(id); s != nil {
 		units = takeFrom(&s.units, units)
 	}
@@ -204,12 +204,12 @@ func (t *timeline) remove(id uint64, units int64) {
 }
 
 // subtract appends a subtraction. It gets a time of its own, by which a restore recognizes it.
-func (t *timeline) subtract(units int64, spills bool, at int64) {
+func (t *chronology) subtract(units int64, spills bool, at int64) {
 	at = max(at, t.latest()+1)
 	t.insertSubtraction(units, spills, at)
 }
 
-func (t *timeline) insertSubtraction(units int64, spills bool, at int64) {
+func (t *chronology) insertSubtraction(units int64, spills bool, at int64) {
 	i := slices.IndexFunc(t.steps, func(s step) bool { return s.since > at })
 	if i < 0 {
 		i = len(t.steps)
@@ -217,8 +217,8 @@ func (t *timeline) insertSubtraction(units int64, spills bool, at int64) {
 	t.insert(i, step{plan: plan{spills: spills}, units: -units, since: at, until: at})
 }
 
-// addSubtractionsOf adds the subtractions that only another timeline of the same period has.
-func (t *timeline) addSubtractionsOf(other *timeline) {
+// addSubtractionsOf adds the subtractions that only another chronology of the same period has.
+func (t *chronology) addSubtractionsOf(other *chronology) {
 	if missing := other.summary.subtracted - t.subtractedUntil(other.summary.until); missing > 0 {
 		t.insertSubtraction(missing, true, other.summary.until)
 	}
@@ -231,7 +231,7 @@ func (t *timeline) addSubtractionsOf(other *timeline) {
 }
 
 // shorten moves the oldest steps to the summary, until at most n are left. That changes no total.
-func (t *timeline) shorten(n int) {
+func (t *chronology) shorten(n int) {
 	extra := max(len(t.steps)-n, 0)
 	for i := range extra {
 		s := &t.steps[i]
@@ -245,9 +245,9 @@ func (t *timeline) shorten(n int) {
 	t.steps = slices.Delete(t.steps, 0, extra)
 }
 
-// fit makes the timeline agree with its counter. They differ if the counter was changed without it, for
+// fit makes the chronology agree with its counter. They differ if the counter was changed without it, for
 // example by an owner of release 0.4.
-func (t *timeline) fit(used, count int64) {
+func (t *chronology) fit(used, count int64) {
 	switch difference := used - t.totals().used(); {
 	case difference > 0:
 		s := t.last(plan{count: count}, 0)
@@ -260,7 +260,7 @@ func (t *timeline) fit(used, count int64) {
 }
 
 // limitSpilled forgets the spilled usage beyond bound, which can no longer be taken back from the next limit.
-func (t *timeline) limitSpilled(bound int64) {
+func (t *chronology) limitSpilled(bound int64) {
 	if t.totals().spilled > bound {
 		t.shorten(0)
 		t.summary.spilled = bound
@@ -268,7 +268,7 @@ func (t *timeline) limitSpilled(bound int64) {
 }
 
 // unlink forgets all spilled usage, and keeps the steps from spilling more.
-func (t *timeline) unlink() {
+func (t *chronology) unlink() {
 	t.limitSpilled(0)
 	if slices.ContainsFunc(t.steps, func(s step) bool { return s.spills && !s.isSubtraction() }) {
 		t.shorten(0)

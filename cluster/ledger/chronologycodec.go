@@ -5,19 +5,19 @@ import (
 	"math/bits"
 )
 
-// storedTimeline is the stored form of a timeline. At most one of its fields is set. The periods of
+// storedChronology is the stored form of a chronology. At most one of its fields is set. The periods of
 // release 0.4 have neither.
-type storedTimeline struct {
+type storedChronology struct {
 	// single is the usual form: one step, which has the period's count and usage.
 	single singleStep
-	// steps is any other timeline.
+	// steps is any other chronology.
 	steps string
 }
 
-func (s storedTimeline) exists() bool { return s != storedTimeline{} }
+func (s storedChronology) exists() bool { return s != storedChronology{} }
 
-// hasSteps reports whether the timeline is stored in full, because a single step cannot express it.
-func (s storedTimeline) hasSteps() bool { return s.steps != "" }
+// hasSteps reports whether the chronology is stored in full, because a single step cannot express it.
+func (s storedChronology) hasSteps() bool { return s.steps != "" }
 
 // singleStep packs a step's times and plan.spills. From the highest bit, it has until, a shift, the
 // difference of until and since after both are shifted, and spills. So since is exact for half a minute,
@@ -61,14 +61,14 @@ func (packed singleStep) unpack() step {
 	return step{plan: plan{spills: spills}, since: since, until: until}
 }
 
-// readTimeline returns the timeline of p. It uses buf for the steps.
-func (p *UsagePeriod) readTimeline(buf []step) timeline {
-	t := timeline{steps: buf[:0]}
+// readChronology returns the chronology of p. It uses buf for the steps.
+func (p *UsagePeriod) readChronology(buf []step) chronology {
+	t := chronology{steps: buf[:0]}
 
 	// Release 0.4 carries a counter's unknown fields into its next period, so the steps name their own.
 	f := fields{p.stored.steps}
 	if f.rest != "" && unpackDuration(f.next()) == p.End {
-		f.timeline(&t)
+		f.chronology(&t)
 		t.fit(p.Used, p.Count)
 		return t
 	}
@@ -85,22 +85,22 @@ func (p *UsagePeriod) readTimeline(buf []step) timeline {
 	return t
 }
 
-// setTimeline stores t in p, whose Count must be set already.
-func (p *UsagePeriod) setTimeline(t *timeline) {
+// setChronology stores t in p, whose Count must be set already.
+func (p *UsagePeriod) setChronology(t *chronology) {
 	t.shorten(maxSteps)
 	switch {
 	case t.lastID == 0:
-		p.stored = storedTimeline{}
+		p.stored = storedChronology{}
 	case t.isSingleStep(p.Count):
-		p.stored = storedTimeline{single: packStep(&t.steps[0])}
+		p.stored = storedChronology{single: packStep(&t.steps[0])}
 	default:
 		var buf [128]byte
 		b := appendFields(buf[:0], packDuration(p.End))
-		p.stored = storedTimeline{steps: string(t.append(b))}
+		p.stored = storedChronology{steps: string(t.append(b))}
 	}
 }
 
-func (t *timeline) isSingleStep(count int64) bool {
+func (t *chronology) isSingleStep(count int64) bool {
 	if t.lastID != 1 || len(t.steps) != 1 {
 		return false
 	}
@@ -110,7 +110,7 @@ func (t *timeline) isSingleStep(count int64) bool {
 }
 
 // append encodes t. Times are given as ages, which are short.
-func (t *timeline) append(b []byte) []byte {
+func (t *chronology) append(b []byte) []byte {
 	latest := max(t.latest(), t.lastCheck)
 	sum := &t.summary
 	b = appendFields(b, uint64(latest), uint64(latest-t.lastCheck), t.lastID)
@@ -125,7 +125,7 @@ func (t *timeline) append(b []byte) []byte {
 	return b
 }
 
-func (f *fields) timeline(t *timeline) {
+func (f *fields) chronology(t *chronology) {
 	latest := int64(f.next())
 	t.lastCheck = latest - int64(f.next())
 	t.lastID = f.next()
@@ -140,13 +140,13 @@ func (f *fields) timeline(t *timeline) {
 	}
 }
 
-func (s storedTimeline) append(b []byte) []byte {
+func (s storedChronology) append(b []byte) []byte {
 	b = appendFields(b, uint64(s.single))
 	return appendText(b, s.steps)
 }
 
-func (f *fields) storedTimeline() storedTimeline {
-	return storedTimeline{single: singleStep(f.next()), steps: f.text()}
+func (f *fields) storedChronology() storedChronology {
+	return storedChronology{single: singleStep(f.next()), steps: f.text()}
 }
 
 // A counter's singleStep changes with every check, while its other fields are those of many counters,

@@ -56,7 +56,7 @@ func TestClosedPeriodsKeepTheirExcess(t *testing.T) {
 }
 
 // Release 0.4 changes a counter's usage and period, and keeps the fields that it does not know.
-func TestTimelineFollowsAnOwnerThatIgnoresIt(t *testing.T) {
+func TestChronologyFollowsAnOwnerThatIgnoresIt(t *testing.T) {
 	d := newDesk(t)
 	d.do(chargingAll(d.call(limiter.Take, 80), quotaOf(100)), chargingAll(d.call(limiter.Take, 5), quotaOf(20)))
 	for _, c := range []struct{ used, later, excess int64 }{{90, 0, 10}, {82, 0, 2}, {70, 0, 0}, {85, day, 65}} {
@@ -119,7 +119,7 @@ func TestReceiptOfRelease04ReturnsItsCredits(t *testing.T) {
 	d.answer(check)
 	for key, value := range d.stored {
 		if info, found := periodInfoOf(value); found && isCounter(key) {
-			info.stored = storedTimeline{}
+			info.stored = storedChronology{}
 			d.stored[key] = value.withPeriodInfo(info)
 		} else if kindOf(key) == kindReceipt {
 			r := receiptOf(key, value)
