@@ -44,7 +44,7 @@ func (s *Scheduler) slotQueue(r *policy.Request) (queueKey, error) {
 // retryAcquire tries to acquire until the request is admitted.
 func (w *waiter) retryAcquire(ctx context.Context) (policy.Lease, policy.Decision, error) {
 	w.standing = w.scheduler.standings.get(w.queue)
-	if d, err := w.yieldFirst(ctx); err != nil {
+	if d, err := w.giveWayFirst(ctx); err != nil {
 		d.Allowed = false
 		return nil, d, err
 	}

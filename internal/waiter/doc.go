@@ -11,9 +11,9 @@
 //
 // The order is first come, first served in one scheduler. Schedulers that share an empty token or
 // leaky bucket take turns, although the owner keeps no queue (fairness.go). Each times its check to
-// reach the owner when the next turn begins, plus a short yield that shrinks as it waits. So the one
+// reach the owner when the next turn begins, plus a short deferral that shrinks as it waits. So the one
 // that has waited longest arrives first. A scheduler that wins every turn cannot see the others, so
-// it yields only now and then, until it loses one.
+// it gives way only now and then, until it loses one.
 //
 // A sleep takes at least a millisecond, in which a fast token bucket would overflow. So a caller asks the owner
 // to reserve a token that is due within a few milliseconds, and waits for it outside the queue (reserve.go).

@@ -14,11 +14,11 @@ import (
 
 // The Python package's _fairness.py has the same constants, so that its waiters can share a bucket with these.
 const (
-	// oldestAge is the number of turns after which a waiter no longer yields to anybody.
+	// oldestAge is the number of turns after which a waiter no longer gives way to anybody.
 	oldestAge = 64
 	// justServed is the age below which a waiter cannot have missed a turn.
 	justServed = 1.5
-	// probeEvery is how often a waiter that wins every turn yields, to find out whether others wait.
+	// probeEvery is how often a waiter that wins every turn gives way, to find out whether others wait.
 	probeEvery = 8
 	// maxSpread bounds the time over which the waiters for one turn spread their checks.
 	maxSpread = 100 * time.Millisecond
@@ -65,7 +65,7 @@ func bucketPace(limits []policy.LimitResult, i int, cost int64) pace {
 // spread returns the time over which the waiters for one turn spread their checks. A longer one
 // outweighs more jitter in the network, but a bucket without spare room loses that part of its rate.
 func (p pace) spread() time.Duration {
-	free := min(p.spare, p.turn) / 10 * 3 // so that the longest yield ends before the next turn begins
+	free := min(p.spare, p.turn) / 10 * 3 // so that the longest deferral ends before the next turn begins
 	return min(max(free, p.turn/9), maxSpread)
 }
 
@@ -86,8 +86,8 @@ func (s *standing) age(at time.Time) float64 {
 	return float64(at.Sub(s.since)) / float64(s.pace.turn)
 }
 
-// yield returns how long to leave a turn that begins at the given time to those who have waited longer.
-func (s *standing) yield(at time.Time) time.Duration {
+// deferral returns how long to leave a turn that begins at the given time to those who have waited longer.
+func (s *standing) deferral(at time.Time) time.Duration {
 	if s.pace.turn == 0 || s.seemsAlone() {
 		return 0
 	}
@@ -100,12 +100,12 @@ func (s *standing) yield(at time.Time) time.Duration {
 	return time.Duration(max(part, 0) * float64(s.pace.spread()))
 }
 
-// yieldFirst lets the others go before the first check, and returns the peek that it made, if any.
+// giveWayFirst lets the others go before the first check, and returns the peek that it made, if any.
 // Without it, a caller whose work lasts a whole number of turns would always come back while the
-// others yield, and take their turn.
-func (w *waiter) yieldFirst(ctx context.Context) (policy.Decision, error) {
+// others give way, and take their turn.
+func (w *waiter) giveWayFirst(ctx context.Context) (policy.Decision, error) {
 	w.sent = time.Now()
-	wait := w.yieldWithin(ctx, w.sent)
+	wait := w.deferralWithin(ctx, w.sent)
 	if wait == 0 {
 		return policy.Decision{}, nil
 	}
@@ -135,8 +135,8 @@ func (w *waiter) untilCheck(ctx context.Context, o opening) time.Duration {
 
 	// At a fast bucket, the order of the reservations divides the turns.
 	reservesFastTurn := o.pace.fast && o.lead > 0
-	if yield := w.yieldWithin(ctx, o.at); yield > 0 && !reservesFastTurn {
-		return time.Until(o.at) + yield
+	if deferral := w.deferralWithin(ctx, o.at); deferral > 0 && !reservesFastTurn {
+		return time.Until(o.at) + deferral
 	}
 	return time.Until(o.at) - o.lead
 }
@@ -150,7 +150,7 @@ func (w *waiter) untilRetry(ctx context.Context, d *policy.Decision) time.Durati
 		return retryAfter(d)
 	}
 	// The next check takes as long to reach the owner as this one did. So if the wait counts from
-	// the sending, near and far waiters arrive together, and only their yields decide.
+	// the sending, near and far waiters arrive together, and only their deferrals decide.
 	turnBegins := w.sent.Add(d.RetryAfter)
 	w.standing.pace = p
 	// A long wait is no proof of other waiters, because the caller's own debt can cause it. It only
@@ -170,12 +170,12 @@ func (w *waiter) untilRetry(ctx context.Context, d *policy.Decision) time.Durati
 		w.outbid++
 		return time.Until(turnBegins) - headStart(w.outbid)
 	}
-	return time.Until(turnBegins) + w.yieldWithin(ctx, turnBegins)
+	return time.Until(turnBegins) + w.deferralWithin(ctx, turnBegins)
 }
 
-// yieldWithin returns the yield for a turn that begins at the given time, or 0 if ctx ends too soon for it.
-func (w *waiter) yieldWithin(ctx context.Context, at time.Time) time.Duration {
-	wait := w.standing.yield(at)
+// deferralWithin returns the deferral for a turn that begins at the given time, or 0 if ctx ends too soon for it.
+func (w *waiter) deferralWithin(ctx context.Context, at time.Time) time.Duration {
+	wait := w.standing.deferral(at)
 	if end, hasDeadline := ctx.Deadline(); hasDeadline && end.Sub(at) < 2*wait {
 		return 0
 	}

@@ -233,7 +233,7 @@ func (w *waiter) askAtHead(ctx context.Context) (d policy.Decision, err error) {
 		if err := w.awaitHeadStart(ctx); err != nil {
 			return w.peek(ctx), err
 		}
-	} else if d, err = w.yieldFirst(ctx); err != nil {
+	} else if d, err = w.giveWayFirst(ctx); err != nil {
 		return d, err
 	}
 	d, err = w.attempt(ctx, &d)
