@@ -9,7 +9,7 @@ import (
 type budget struct {
 	used  atomic.Int64
 	limit int64
-	// entries counts slots, log blocks and holders by origin. Only the MaxKeys budget uses it.
+	// entries counts cells, log blocks and holders by origin. Only the MaxKeys budget uses it.
 	entries [len(originNames)]atomic.Int64
 	_       [80]byte // every insertion writes the counts, so keep other fields off their cache lines
 }

@@ -242,8 +242,8 @@ func (r *idRecord) matches(call *Call) bool {
 }
 
 // idKey returns the key of c's ID in an idStore.
-func (c *Call) idKey() slotKey {
-	return slotKey{lo: c.Subject.Lo, hi: mix64(mix64(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
+func (c *Call) idKey() cellKey {
+	return cellKey{lo: c.Subject.Lo, hi: mix64(mix64(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
 }
 
 // costDigest returns a hash of the call's costs. If all limits have the same cost, the hash depends

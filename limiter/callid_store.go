@@ -30,7 +30,7 @@ const (
 
 // idRecord is what a table remembers of an admitted call with an ID.
 type idRecord struct {
-	key     slotKey // the subject's Lo, and a hash of its Hi and the ID
+	key     cellKey // the subject's Lo, and a hash of its Hi and the ID
 	expires int64   // Instant.Mono
 	costs   uint32  // see costDigest
 	receipt uint32  // the low bits of the receipt's Lo
@@ -48,13 +48,13 @@ type idStore struct {
 	records []idRecord
 	// index maps each key to the position of its latest record. records[i] has position first+i,
 	// so dropping the oldest record changes no other position. Positions may wrap around.
-	index map[slotKey]uint32
+	index map[cellKey]uint32
 	first uint32
 	peak  int // largest len(records) since index was allocated
 }
 
 // find returns the latest record of key, which may have expired, or nil.
-func (b *idStore) find(key slotKey) *idRecord {
+func (b *idStore) find(key cellKey) *idRecord {
 	if b == nil {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (s *shard) findID(now Instant, call *Call) *idRecord {
 // and the table never holds more than twice its budget.
 func (s *shard) putID(r idRecord) *idRecord {
 	if s.ids == nil {
-		s.ids = &idStore{index: make(map[slotKey]uint32)}
+		s.ids = &idStore{index: make(map[cellKey]uint32)}
 	}
 	store := s.ids
 	budget := &s.budget.ids
@@ -158,7 +158,7 @@ func (s *shard) setIDs(records []idRecord) {
 		return
 	}
 	slices.SortStableFunc(records, func(a, b idRecord) int { return cmp.Compare(a.expires, b.expires) })
-	s.ids = &idStore{records: records, index: make(map[slotKey]uint32, len(records)), peak: len(records)}
+	s.ids = &idStore{records: records, index: make(map[cellKey]uint32, len(records)), peak: len(records)}
 	for i := range records {
 		s.ids.index[records[i].key] = uint32(i)
 	}
@@ -217,7 +217,7 @@ func (w *writer) id(r *idRecord) {
 }
 
 // id decodes the extension that writer.id wrote.
-func (r *reader) id(key slotKey, words [2]uint64) idRecord {
+func (r *reader) id(key cellKey, words [2]uint64) idRecord {
 	lifeMillis := int64(uint32(words[1]) >> 8)
 	life := min(lifeMillis*int64(time.Millisecond), idRetention)
 	return idRecord{

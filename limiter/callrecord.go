@@ -2,7 +2,7 @@ package limiter
 
 // A call record encodes a call's ID or receipt as a CounterID and a Window, the form in which the
 // ledger stores it. It has the Subject.Lo of its call, and thus the same partition. It never has a
-// slot in a table.
+// cell in a table.
 //
 // These values take the place of the algorithm. They are stored and must not change.
 const (

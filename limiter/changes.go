@@ -17,11 +17,11 @@ type changes struct {
 	news        chan<- struct{} // Table.news
 
 	others   *otherChanges // nil while there are none
-	counters []counterKey  // their slots, if any, are flagged dirty
+	counters []counterKey  // their cells, if any, are flagged dirty
 	initial  [5]counterKey // initial backing array of counters
 }
 
-// otherChanges lists the changes to everything but slots. Most shards have none.
+// otherChanges lists the changes to everything but cells. Most shards have none.
 type otherChanges struct {
 	lists   map[counterKey]struct{} // counters whose lists are sent whole, whatever their edits
 	edits   []counterEdit
@@ -29,7 +29,7 @@ type otherChanges struct {
 	ended   []endedHold
 	settled []settledCharge
 	batches map[batchKey]struct{}
-	ids     []slotKey
+	ids     []cellKey
 	values  map[Subject]struct{}
 	bases   map[Subject][]storedValue // earlier versions from which a value's delta is computed, oldest first
 }
@@ -50,14 +50,14 @@ func newChanges(t *Table, i int) *changes {
 }
 
 // markDirty records that the counter at e has changed or is about to be removed.
-func (s *shard) markDirty(e *slot) {
+func (s *shard) markDirty(e *cell) {
 	s.budget.markUnsaved()
 	s.markUnreplicated(e)
 }
 
 // markUnreplicated is the part of markDirty that concerns the replicas. It also unpins the counter,
 // because the ledger does not have this change; see pinned.go.
-func (s *shard) markUnreplicated(e *slot) {
+func (s *shard) markUnreplicated(e *cell) {
 	e.flags &^= pinned
 	if s.changes != nil && e.flags&dirty == 0 { // inlined fast path
 		s.changes.addCounter(e)
@@ -68,7 +68,7 @@ func (s *shard) markUnreplicated(e *slot) {
 // markUnreplicated would cost each take 12 ns.
 //
 //go:noinline
-func (c *changes) addCounter(e *slot) {
+func (c *changes) addCounter(e *cell) {
 	e.flags |= dirty
 	c.counters = append(c.counters, e.counter())
 	c.notify()
@@ -121,7 +121,7 @@ func (c *changes) addBatch(key batchKey) {
 }
 
 // addID records a change to an ID record.
-func (c *changes) addID(key slotKey) {
+func (c *changes) addID(key cellKey) {
 	if c != nil {
 		o := c.other()
 		o.ids = append(o.ids, key)
@@ -168,8 +168,8 @@ func (s *shard) forgetChanges(match func(lo uint64) bool) {
 		if !match(id.lo) {
 			return false
 		}
-		if at := s.slots.find(id.slotKey, id.algorithm); at >= 0 {
-			s.slots.at(at).flags &^= dirty
+		if at := s.cells.find(id.cellKey, id.algorithm); at >= 0 {
+			s.cells.at(at).flags &^= dirty
 		}
 		return true
 	})
@@ -187,7 +187,7 @@ func (s *shard) forgetOthers(c *otherChanges, match func(lo uint64) bool) {
 	c.edits = slices.DeleteFunc(c.edits, func(e counterEdit) bool { return match(e.counter.lo) })
 	c.ended = slices.DeleteFunc(c.ended, func(h endedHold) bool { return match(h.lo) })
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return match(s.lo) })
-	c.ids = slices.DeleteFunc(c.ids, func(key slotKey) bool { return match(key.lo) })
+	c.ids = slices.DeleteFunc(c.ids, func(key cellKey) bool { return match(key.lo) })
 	maps.DeleteFunc(c.batches, func(key batchKey, _ struct{}) bool {
 		b := s.batches.find(key)
 		return b == nil || match(b.lo)
@@ -274,20 +274,20 @@ func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint
 // packChanged adds a counter's current state, or its deletion, to p. A counter that was
 // deleted and recreated is listed twice but packed once.
 func (s *shard) packChanged(now Instant, id counterKey, p *snapshot) {
-	at := s.slots.find(id.slotKey, id.algorithm)
+	at := s.cells.find(id.cellKey, id.algorithm)
 	if at < 0 {
 		p.deleted = append(p.deleted, id)
 		return
 	}
 
-	e := s.slots.at(at)
+	e := s.cells.at(at)
 	if e.flags&dirty == 0 {
 		return
 	}
 
 	e.flags &^= dirty
 
-	packed := s.packSlot(now, e, p)
+	packed := s.packCell(now, e, p)
 	if !packed {
 		// The counter is unused, expired or pinned, so the replica must not keep an older state.
 		p.deleted = append(p.deleted, id)

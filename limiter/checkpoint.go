@@ -53,7 +53,7 @@ func (t *Table) DepositExcept(now Instant, partition int, state []byte, skip fun
 		return ErrElsewhere
 	}
 
-	p.slots = slices.DeleteFunc(p.slots, func(e labeledSlot) bool { return skip(e.id.lo) })
+	p.cells = slices.DeleteFunc(p.cells, func(e labeledCell) bool { return skip(e.id.lo) })
 	p.annexes = slices.DeleteFunc(p.annexes, func(a annex) bool { return skip(a.lo) })
 	p.holds = slices.DeleteFunc(p.holds, func(h subjectHolds) bool { return skip(h.subject.Lo) })
 	p.holders = slices.DeleteFunc(p.holders, func(h limitHolders) bool { return skip(h.lo) })

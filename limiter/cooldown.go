@@ -5,14 +5,14 @@ import "time"
 // MaxCooldown is the longest allowed [Charge.Cooldown].
 const MaxCooldown = MaxPeriod
 
-// cooldownBit is set in slot.kind if the slot holds a cooldown. A cooldown has the
-// same slotKey as its counter, so both lookups probe the same group.
+// cooldownBit is set in cell.kind if the cell holds a cooldown. A cooldown has the
+// same cellKey as its counter, so both lookups probe the same group.
 const cooldownBit Algorithm = 1 << 7
 
 // cooldownState is the state of a cooldown or a pause.
 //
 // Each call applies its own duration, but no call revives a cooldown after longest, so results do
-// not depend on when the slot is swept. A cooldown ends early once its shortfall has been
+// not depend on when the cell is swept. A cooldown ends early once its shortfall has been
 // refunded.
 type cooldownState struct {
 	began   int64         // Instant.Mono
@@ -51,7 +51,7 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 		return 0
 	}
 
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	cooldown := cooldownStateOf(e.state)
 	age := time.Duration(now.Mono - cooldown.began)
 	length := c.cooldownAfter(cooldown.offenses())
@@ -68,9 +68,9 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 	return length - age
 }
 
-// findCooldown returns the slot index of c's cooldown, or -1.
+// findCooldown returns the cell index of c's cooldown, or -1.
 func (s *shard) findCooldown(subject Subject, c *Charge) int {
-	return s.slots.find(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit)
+	return s.cells.find(cellKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit)
 }
 
 // applyCooldown turns r into a denial if c has an active cooldown.
@@ -169,10 +169,10 @@ func (s *shard) startCooldown(now Instant, call *Call, c *Charge, r *Result) {
 		if !s.makeRoomForOne(now, c.Origin, call.banLabel(c)) {
 			return
 		}
-		i = s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit, c.Origin, call.banLabel(c))
+		i = s.insert(cellKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit, c.Origin, call.banLabel(c))
 	}
 
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	s.correctLabel(e, call, call.banLabel(c))
 
 	// A denial during the cooldown only restarts it. The offenses and the shortfall stay those of
@@ -223,7 +223,7 @@ func (s *shard) relieveCooldown(subject Subject, c *Charge, units int64) {
 		return
 	}
 
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	cooldown := cooldownStateOf(e.state)
 	age := time.Duration(s.clock.Mono - cooldown.began)
 	if age >= cooldown.longest { // it has ended, and its offense stands
@@ -236,7 +236,7 @@ func (s *shard) relieveCooldown(subject Subject, c *Charge, units int64) {
 		cooldown.tally -= units
 		e.state = cooldown.state()
 	case cooldown.offenses() > 0:
-		// End the cooldown now, but keep the slot for the earlier offenses. offensesAt counts an ended
+		// End the cooldown now, but keep the cell for the earlier offenses. offensesAt counts an ended
 		// cooldown as one more, so subtract one here.
 		cooldown.longest = age
 		cooldown.tally -= oneOffense

@@ -313,12 +313,12 @@ func TestCooldownsFreeTheirEntries(t *testing.T) {
 		during := table.Len()
 		table.Sweep(limiter.At(epoch+int64(70*sec)), 1<<20)
 		if after := table.Len(); during != 1 || after != 0 || full < 2 {
-			t.Errorf("%v: %d slots, %d during the cooldown, %d after it", a, full, during, after)
+			t.Errorf("%v: %d cells, %d during the cooldown, %d after it", a, full, during, after)
 		}
 		deny(80 * sec)
 		do(t, table, epoch+int64(80*sec), callOf(limiter.Reset, testSubject, l, 1))
 		if n := table.Len(); n != 0 {
-			t.Errorf("%v: %d slots after a reset", a, n)
+			t.Errorf("%v: %d cells after a reset", a, n)
 		}
 	}
 }

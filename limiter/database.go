@@ -7,12 +7,12 @@ import (
 // A fingerprint does not tell which Redis database a key is in, so each key is labeled for FLUSHDB.
 // A plain counter has no pace, and keeps its label in that field.
 
-func (e *slot) isRedisCounter() bool {
+func (e *cell) isRedisCounter() bool {
 	return e.origin() == OriginRedis && e.algorithm() == counterAlgorithm && isCounter(&e.state)
 }
 
 // labelCounter records the database of a plain counter, if the caller knows it.
-func (e *slot) labelCounter(database keyspace.Database) {
+func (e *cell) labelCounter(database keyspace.Database) {
 	if database != keyspace.NoDatabase {
 		e.pace = pace(database)
 	}
@@ -31,9 +31,9 @@ func (s *shard) labelValue(key Subject, database keyspace.Database) {
 // flush deletes the Redis keys that match selects from one database, or from all.
 func (s *shard) flush(database keyspace.Database, match func(lo uint64) bool) {
 	all := database == keyspace.NoDatabase
-	for i := range s.slots.len() {
-		e := s.slots.at(i)
-		if !s.slots.full(i) || !e.isRedisCounter() {
+	for i := range s.cells.len() {
+		e := s.cells.at(i)
+		if !s.cells.full(i) || !e.isRedisCounter() {
 			continue
 		}
 		inDatabase := all || e.pace == pace(database)

@@ -36,7 +36,7 @@ func (s *shard) cappedCost(now Instant, subject Subject, c *Charge) int64 {
 
 	var debt uint128
 	if i := s.find(subject, c); i >= 0 {
-		debt = s.slots.at(i).visibleBucket(t).debtAt(now.Mono, t)
+		debt = s.cells.at(i).visibleBucket(t).debtAt(now.Mono, t)
 	}
 
 	room, _ := ceiling.sub(debt).quoRem(t.period)

@@ -41,7 +41,7 @@ func (r *reader) flagged() bool {
 	return flag
 }
 
-// durationWithExtras reads a duration of 0 to limit ns, and the value of slot.extras that is
+// durationWithExtras reads a duration of 0 to limit ns, and the value of cell.extras that is
 // packed into its low bits. extras is 0 if there is none.
 func (r *reader) durationWithExtras(limit int64) (ns int64, extras uint32) {
 	n, extras := r.WithExtras()
@@ -97,7 +97,7 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 
 	p := snapshotPool.Get().(*snapshot)
 	p.values = values
-	labeled := 0 // how many of p.slots the markers have covered
+	labeled := 0 // how many of p.cells the markers have covered
 	for len(r.Rest) > 0 {
 		switch kind := r.Uint8(); kind {
 		case recordHolds:
@@ -114,8 +114,8 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 			p.batches = append(p.batches, r.batchRecord())
 		case recordGone:
 			id := r.counter(Algorithm(r.Uint8()))
-			if id.algorithm == Concurrency { // has no slot to delete; see extension.go
-				r.extension(id.slotKey, p)
+			if id.algorithm == Concurrency { // has no cell to delete; see extension.go
+				r.extension(id.cellKey, p)
 			} else {
 				p.deleted = append(p.deleted, id)
 			}
@@ -125,8 +125,8 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 		case recordChanges:
 			p.incremental = true
 		default:
-			p.slots = append(p.slots, labeledSlot{slot: r.slot(Algorithm(kind), &p.logs)})
-			labeled += r.labelSlots(p.slots[labeled:])
+			p.cells = append(p.cells, labeledCell{cell: r.cell(Algorithm(kind), &p.logs)})
+			labeled += r.labelCells(p.cells[labeled:])
 		}
 	}
 
@@ -144,20 +144,20 @@ func (r *reader) counter(a Algorithm) counterKey {
 	if !(a &^ cooldownBit).known() {
 		r.Fail()
 	}
-	key := slotKey{lo: r.lo(), hi: r.Uint64()}
-	return counterKey{slotKey: key, algorithm: a}
+	key := cellKey{lo: r.lo(), hi: r.Uint64()}
+	return counterKey{cellKey: key, algorithm: a}
 }
 
-// slot reads a counter or cooldown. It stores the entries of a sliding log in logs.
-func (r *reader) slot(a Algorithm, logs *logSlab) slot {
-	if a == Concurrency { // stored as holders, never as a slot
+// cell reads a counter or cooldown. It stores the entries of a sliding log in logs.
+func (r *reader) cell(a Algorithm, logs *logSlab) cell {
+	if a == Concurrency { // stored as holders, never as a cell
 		r.Fail()
 	}
 
-	e := slot{id: r.counter(a).slotKey, kind: a}
+	e := cell{id: r.counter(a).cellKey, kind: a}
 	life, extras := r.durationWithExtras(math.MaxInt64)
 	e.expires = tickAfter(r.now, life)
-	e.flags = slotFlags(extras >> extrasFlagsShift)
+	e.flags = cellFlags(extras >> extrasFlagsShift)
 
 	if a == SlidingLog {
 		e.state = r.log(logs).state()
@@ -168,7 +168,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	// Release 0.2 stored no origin, which reads as OriginPolicy. No policy has plain counters.
 	isPlainCounter := a == counterAlgorithm && isCounter(&e.state)
 	if isPlainCounter && e.origin() == OriginPolicy {
-		e.flags |= slotFlags(OriginRedis)
+		e.flags |= cellFlags(OriginRedis)
 		r.earlierCounters = true
 	}
 

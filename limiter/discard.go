@@ -8,8 +8,8 @@ import (
 
 // discard removes all state of the subjects that match selects, and releases its entries.
 func (s *shard) discard(match func(lo uint64) bool) {
-	for i := range s.slots.len() {
-		if s.slots.full(i) && match(s.slots.at(i).id.lo) {
+	for i := range s.cells.len() {
+		if s.cells.full(i) && match(s.cells.at(i).id.lo) {
 			s.remove(i)
 		}
 	}
@@ -79,9 +79,9 @@ func (s *shard) discardReplaced(p *snapshot) {
 	}
 }
 
-// dropCounter removes a counter, if it has a slot. It does not record that as a change.
+// dropCounter removes a counter, if it has a cell. It does not record that as a change.
 func (s *shard) dropCounter(id counterKey) {
-	if at := s.slots.find(id.slotKey, id.algorithm); at >= 0 {
+	if at := s.cells.find(id.cellKey, id.algorithm); at >= 0 {
 		s.remove(at)
 	}
 }

@@ -27,29 +27,29 @@ func (t *Table) Window(id CounterID) Window {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	at := s.slots.find(slotKeyOf(id.Subject, id.Tag), id.Algorithm)
+	at := s.cells.find(cellKeyOf(id.Subject, id.Tag), id.Algorithm)
 	if at < 0 || !id.Algorithm.Windowed() {
 		return Window{}
 	}
-	e := s.slots.at(at)
+	e := s.cells.at(at)
 	return windowStateOf(e.state).public()
 }
 
-// findOrAddWindow returns the slot of a policy's windowed counter. It adds an unused one if there
+// findOrAddWindow returns the cell of a policy's windowed counter. It adds an unused one if there
 // is none, or returns ErrFull.
-func (s *shard) findOrAddWindow(now Instant, id CounterID) (*slot, error) {
-	key := slotKeyOf(id.Subject, id.Tag)
-	at := s.slots.find(key, id.Algorithm)
+func (s *shard) findOrAddWindow(now Instant, id CounterID) (*cell, error) {
+	key := cellKeyOf(id.Subject, id.Tag)
+	at := s.cells.find(key, id.Algorithm)
 	if at >= 0 {
-		return s.slots.at(at), nil
+		return s.cells.at(at), nil
 	}
 
-	if !s.slots.hasRoom(1) {
+	if !s.cells.hasRoom(1) {
 		s.rebuild(now, 1)
 	}
 	if !s.budget.reserveStored() {
 		return nil, ErrFull
 	}
 	at = s.insert(key, id.Algorithm, OriginPolicy, label{})
-	return s.slots.at(at), nil
+	return s.cells.at(at), nil
 }

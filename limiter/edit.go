@@ -65,7 +65,7 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 // isCounterRecord reports whether a record of this kind holds a counter or a cooldown.
 func isCounterRecord(kind byte) bool { return kind < recordHolds || Algorithm(kind)&cooldownBit != 0 }
 
-// editedCounter is the record of a counter or cooldown. Unlike a slot, it has the life in ns.
+// editedCounter is the record of a counter or cooldown. Unlike a cell, it has the life in ns.
 type editedCounter struct {
 	key    counterKey
 	life   time.Duration

@@ -34,8 +34,8 @@ const (
 	recordEdited                // a listEdit; only in changes for a peer that is known to read it
 )
 
-// slotBytes is the approximate encoded size of a token bucket.
-const slotBytes = 40
+// cellBytes is the approximate encoded size of a token bucket.
+const cellBytes = 40
 
 // writer encodes a snapshot, with monotonic times relative to now.
 type writer struct {
@@ -63,7 +63,7 @@ func (w *writer) wall(t int64) { w.fixed64(uint64(t)) }
 
 // encode returns the encoding of p, with times relative to now.
 func (p *snapshot) encode(now Instant) []byte {
-	return p.append(make([]byte, 0, 1+slotBytes*len(p.slots)), now)
+	return p.append(make([]byte, 0, 1+cellBytes*len(p.cells)), now)
 }
 
 // append appends the encoding of p to b.
@@ -85,7 +85,7 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 		w.byte(recordGone)
 		w.counter(id)
 	}
-	w.labeledSlots(p.slots, &p.logs)
+	w.labeledCells(p.cells, &p.logs)
 
 	for i := range p.holds {
 		w.holds(&p.holds[i])
@@ -124,8 +124,8 @@ func (w *writer) counter(id counterKey) {
 	w.fixed64(id.lo, id.hi)
 }
 
-// slot writes the record of a counter or cooldown.
-func (w *writer) slot(e *slot, logs *logSlab) {
+// cell writes the record of a counter or cooldown.
+func (w *writer) cell(e *cell, logs *logSlab) {
 	w.counter(e.counter())
 	life := e.expires.remaining(w.now)
 	w.buf = codec.AppendWithExtras(w.buf, uint64(life), e.extras())
@@ -137,12 +137,12 @@ func (w *writer) slot(e *slot, logs *logSlab) {
 	}
 }
 
-// extrasFlagsShift is the position of a slot's flags in its extras.
+// extrasFlagsShift is the position of a cell's flags in its extras.
 const extrasFlagsShift = 16
 
 // extras returns the bits that are encoded with e's lifetime: its flags, above 16 bits for
 // a bucket's pace or a cooldown's shortfall.
-func (e *slot) extras() uint32 {
+func (e *cell) extras() uint32 {
 	low := uint32(e.pace)
 	if e.algorithm()&cooldownBit != 0 {
 		low = uint32(cooldownStateOf(e.state).shortfall())

@@ -43,7 +43,7 @@ func (c *Charge) forgetAfter() time.Duration {
 
 // offensesAt returns how many offenses still count at now, given the last cooldown, which has ended.
 func (c *Charge) offensesAt(now Instant, last cooldownState) int64 {
-	if last == (cooldownState{}) { // the slot is new
+	if last == (cooldownState{}) { // the cell is new
 		return 0
 	}
 

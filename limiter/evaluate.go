@@ -1,6 +1,6 @@
 package limiter
 
-// state is the three words that a slot has for its counter or cooldown. The zero value is an unused
+// state is the three words that a cell has for its counter or cooldown. The zero value is an unused
 // counter. Only the conversions to and from these types know what each word means:
 //
 //	TokenBucket, LeakyBucket  bucket

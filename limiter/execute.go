@@ -50,7 +50,7 @@ func (s *shard) loadKey(now Instant, key Subject) keyspace.Value {
 	if v := s.liveValue(now, key); v.Kind != keyspace.Missing {
 		return v
 	}
-	c, _ := s.loadCounter(now, slotKeyOf(key, keyspace.CounterTag))
+	c, _ := s.loadCounter(now, cellKeyOf(key, keyspace.CounterTag))
 	return keyspace.FromCounter(c).At(now.Wall)
 }
 

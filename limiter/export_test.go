@@ -9,10 +9,10 @@ func NewTestTable(o TableOptions) *Table {
 	return NewTable(o)
 }
 
-// Reserve makes room for n more slots in every shard.
+// Reserve makes room for n more cells in every shard.
 func (t *Table) Reserve(n int) {
 	for i := range t.shards {
-		s := &t.shards[i].slots
+		s := &t.shards[i].cells
 		*s = s.rebuilt(n, t.options.Forget)
 	}
 }
@@ -20,8 +20,8 @@ func (t *Table) Reserve(n int) {
 // ForgetPaces makes the buckets like those that an earlier release has stored.
 func (t *Table) ForgetPaces() {
 	for i := range t.shards {
-		for j := range t.shards[i].slots.entries {
-			e := t.shards[i].slots.at(j)
+		for j := range t.shards[i].cells.entries {
+			e := t.shards[i].cells.at(j)
 			e.pace = 0
 			e.flags &^= (lowered | raised)
 		}
@@ -35,9 +35,9 @@ func (t *Table) Audit() error {
 	}
 
 	entries := make(map[account]int64)
-	slots := make(map[account]int64)
+	cells := make(map[account]int64)
 	for i := range t.shards {
-		t.shards[i].recount(entries, slots)
+		t.shards[i].recount(entries, cells)
 	}
 
 	for o := range t.budget.groups {
@@ -45,20 +45,20 @@ func (t *Table) Audit() error {
 			ordinary := account{origin: Origin(o), place: uint8(place)}
 			kept := account{origin: Origin(o), place: uint8(place), kept: true}
 			g := t.budget.groups.of(ordinary)
-			got := [...]int64{g.ordinary.Load(), g.slots.Load(), g.kept.Load()}
-			want := [...]int64{entries[ordinary], slots[ordinary], entries[kept]}
+			got := [...]int64{g.ordinary.Load(), g.cells.Load(), g.kept.Load()}
+			want := [...]int64{entries[ordinary], cells[ordinary], entries[kept]}
 			if got != want {
-				return fmt.Errorf("%+v counts %v ordinary entries, slots and kept entries, but has %v", ordinary, got, want)
+				return fmt.Errorf("%+v counts %v ordinary entries, cells and kept entries, but has %v", ordinary, got, want)
 			}
 		}
 	}
 	return nil
 }
 
-func (s *shard) recount(entries, slots map[account]int64) {
-	for i := range s.slots.len() {
-		if e := s.slots.at(i); s.slots.full(i) {
-			slots[s.accountOf(e)]++
+func (s *shard) recount(entries, cells map[account]int64) {
+	for i := range s.cells.len() {
+		if e := s.cells.at(i); s.cells.full(i) {
+			cells[s.accountOf(e)]++
 			entries[s.accountOf(e)] += int64(1 + s.blocksOf(e))
 		}
 	}

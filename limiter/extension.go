@@ -3,7 +3,7 @@ package limiter
 // An extension adds three words of data to an encoded state without a new kind of record, which
 // readers of version 1 would reject. Each word is written as the deletion
 // (recordGone) of a Concurrency counter, with the word in place of the key's hi. Such a deletion
-// has no effect, because a Concurrency counter never has a slot.
+// has no effect, because a Concurrency counter never has a cell.
 //
 // An extension holds either an idRecord or an annex. Its first word is the hi of their key.
 
@@ -12,15 +12,15 @@ package limiter
 const extensionAnnex = 0x80
 
 // extension writes an extension.
-func (w *writer) extension(key slotKey, second, third uint64) {
+func (w *writer) extension(key cellKey, second, third uint64) {
 	for _, word := range [...]uint64{key.hi, second, third} {
 		w.byte(recordGone)
-		w.counter(counterKey{slotKey: slotKey{lo: key.lo, hi: word}, algorithm: Concurrency})
+		w.counter(counterKey{cellKey: cellKey{lo: key.lo, hi: word}, algorithm: Concurrency})
 	}
 }
 
 // extension reads the rest of the extension that begins with key, and adds it to p.
-func (r *reader) extension(key slotKey, p *snapshot) {
+func (r *reader) extension(key cellKey, p *snapshot) {
 	var words [2]uint64
 	for i := range words {
 		kind := r.Uint8()
@@ -38,7 +38,7 @@ func (r *reader) extension(key slotKey, p *snapshot) {
 	}
 
 	a := annex{
-		counterKey: counterKey{slotKey: key, algorithm: Algorithm(words[1] >> 8)},
+		counterKey: counterKey{cellKey: key, algorithm: Algorithm(words[1] >> 8)},
 		annexState: annexState{belongsTo: int64(words[1]) >> annexShift, word: int64(words[0])},
 	}
 	if !needsAnnex(a.algorithm, a.word) {
@@ -47,7 +47,7 @@ func (r *reader) extension(key slotKey, p *snapshot) {
 	p.annexes = append(p.annexes, a)
 }
 
-// annex is the word of a slot's state that its own record has no room for: the reports of
+// annex is the word of a cell's state that its own record has no room for: the reports of
 // a window, or the tally of a cooldown. It also applies to a window that a state omits
 // because the receiver has it on disk.
 type annex struct {
@@ -71,7 +71,7 @@ func (a annexState) addTo(s state) state { return state{a: s.a, b: s.b, c: a.wor
 // annexShift leaves two bytes of an annex's last word for its algorithm and extensionAnnex.
 const annexShift = 16
 
-// needsAnnex reports whether a slot with this algorithm and annexState.word has an annex.
+// needsAnnex reports whether a cell with this algorithm and annexState.word has an annex.
 func needsAnnex(a Algorithm, word int64) bool {
 	hasReports := a.Windowed() && word > 0
 	hasOffenses := a&cooldownBit != 0 && word >= oneOffense
@@ -81,22 +81,22 @@ func needsAnnex(a Algorithm, word int64) bool {
 // annex writes an annex as an extension.
 func (w *writer) annex(a *annex) {
 	third := uint64(a.belongsTo)<<annexShift | uint64(a.algorithm)<<8 | extensionAnnex
-	w.extension(a.slotKey, uint64(a.word), third)
+	w.extension(a.cellKey, uint64(a.word), third)
 }
 
-// mergeAnnex applies a to its slot, if the shard has that. The larger word wins, because it is
+// mergeAnnex applies a to its cell, if the shard has that. The larger word wins, because it is
 // packed so that a larger one has seen more reports or offenses.
 func (s *shard) mergeAnnex(a *annex) {
-	i := s.slots.find(a.slotKey, a.algorithm)
+	i := s.cells.find(a.cellKey, a.algorithm)
 	if i < 0 {
 		return
 	}
 
 	// The merge may have kept this table's own window or cooldown, which the annex does not describe.
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	own := annexStateOf(e.state)
-	describesSlot := own.belongsTo == a.belongsTo
-	if describesSlot && own.word < a.word {
+	describesCell := own.belongsTo == a.belongsTo
+	if describesCell && own.word < a.word {
 		e.state = a.addTo(e.state)
 		s.markDirty(e)
 	}

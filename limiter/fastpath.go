@@ -25,10 +25,10 @@ func (c *Call) isSimpleTake() bool {
 func (t *Table) takeFast(now Instant, call *Call, results []Result) (decided bool) {
 	c := &call.Charges[0]
 	partition := t.partitions.of(call.Subject.Lo)
-	id := slotKeyOf(call.Subject, c.Tag)
+	id := cellKeyOf(call.Subject, c.Tag)
 	i := t.shardIndex(partition)
 
-	// Load the slot while the lock is being taken. A shard of one group is likely to be cached.
+	// Load the cell while the lock is being taken. A shard of one group is likely to be cached.
 	addresses := &t.addresses[i]
 	if addresses.groups.Load() > 1 {
 		addresses.prefetch(id.hash())

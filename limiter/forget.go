@@ -30,7 +30,7 @@ const (
 // forgetter is the state of the scan for counters to forget. Its lock is taken before any other.
 type forgetter struct {
 	sync.Mutex
-	shard, slot int // where the next sample begins
+	shard, cell int // where the next sample begins
 	passedOver  int // counters that were sampled since one could be forgotten
 }
 
@@ -117,7 +117,7 @@ func (t *Table) forgetBatch(now Instant) (freed int) {
 	if picked.count == 0 {
 		// The whole group can be on probation if it is tiny, or if its older counters have expired.
 		f.passedOver += picked.seen
-		if int64(f.passedOver) >= g.slots.Load() {
+		if int64(f.passedOver) >= g.cells.Load() {
 			f.passedOver = 0
 			g.nextCohort()
 		}
@@ -159,11 +159,11 @@ func (gs *groups) largest() (victim account, found bool) {
 	return victim, most > 0
 }
 
-// largest returns the group with the most ordinary entries, among those that have a slot to forget.
+// largest returns the group with the most ordinary entries, among those that have a cell to forget.
 func (o *originGroups) largest() (place uint8, entries int64) {
 	for i := range o.used() {
 		g := &o.all[i]
-		if n := g.ordinary.Load(); n > entries && g.slots.Load() > 0 {
+		if n := g.ordinary.Load(); n > entries && g.cells.Load() > 0 {
 			place = uint8(i)
 			entries = n
 		}
@@ -174,33 +174,33 @@ func (o *originGroups) largest() (place uint8, entries int64) {
 // sampleLocked scans on until p is complete, or it has been through all shards. t.forgetter must be locked.
 func (t *Table) sampleLocked(now Instant, p *sample) {
 	f := &t.forgetter
-	size := int(min(t.budget.groups.of(p.of).slots.Load(), sampleSize))
+	size := int(min(t.budget.groups.of(p.of).cells.Load(), sampleSize))
 
 	// Allow one extra shard, because the first visit may start mid-shard.
 	for finished := 0; p.seen < size && finished <= len(t.shards); {
 		s := &t.shards[f.shard]
 		s.mu.Lock()
 		t.advance(s, now)
-		end := min(f.slot+maxVisit, s.slots.len())
-		for ; f.slot < end && p.seen < size; f.slot++ {
-			if s.slots.full(f.slot) && s.slots.place(f.slot) == p.of.place {
-				p.consider(s, f.slot, &t.partitions)
+		end := min(f.cell+maxVisit, s.cells.len())
+		for ; f.cell < end && p.seen < size; f.cell++ {
+			if s.cells.full(f.cell) && s.cells.place(f.cell) == p.of.place {
+				p.consider(s, f.cell, &t.partitions)
 			}
 		}
-		done := f.slot >= s.slots.len()
+		done := f.cell >= s.cells.len()
 		s.mu.Unlock()
 
 		if done {
-			f.slot = 0
+			f.cell = 0
 			f.shard = (f.shard + 1) % len(t.shards)
 			finished++
 		}
 	}
 }
 
-// consider adds slot i of a locked shard to p, if it is in p's account. The slot must have that account's place.
+// consider adds cell i of a locked shard to p, if it is in p's account. The cell must have that account's place.
 func (p *sample) consider(s *shard, i int, partitions *partitions) {
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	if e.kept() || e.origin() != p.of.origin {
 		return
 	}
@@ -234,35 +234,35 @@ func (t *Table) forgetCounter(id counterKey, p *sample) (freed int) {
 	defer s.mu.Unlock()
 
 	// The shard was unlocked after the scan, so calls may have changed the counter.
-	i := s.slots.find(id.slotKey, id.algorithm)
+	i := s.cells.find(id.cellKey, id.algorithm)
 	if i < 0 || !t.partitions.isOpen(partition) {
 		return 0
 	}
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	if s.accountOf(e) != p.of || e.rank() > p.lowest || e.onProbation() {
 		return 0
 	}
 
 	t.budget.groups.of(p.of).forgotten.Add(1)
 	t.budget.groups[p.of.origin].forgotten.Add(1)
-	return s.forgetSlot(i)
+	return s.forgetCell(i)
 }
 
-// forgetSlot removes a counter or cooldown here and on the replicas, and returns the entries freed.
+// forgetCell removes a counter or cooldown here and on the replicas, and returns the entries freed.
 // Holds stay open, because they have reserved the entries for a new counter.
-func (s *shard) forgetSlot(i int) (freed int) {
-	e := s.slots.at(i)
+func (s *shard) forgetCell(i int) (freed int) {
+	e := s.cells.at(i)
 	if invariants.Enabled {
 		invariants.Check(!e.kept() && e.flags&pinned == 0, "shard: no kept or pinned counter is forgotten")
 	}
 
-	counter := counterKey{slotKey: e.id, algorithm: e.algorithm() &^ cooldownBit}
+	counter := counterKey{cellKey: e.id, algorithm: e.algorithm() &^ cooldownBit}
 	freed = 1 + s.blocksOf(e)
 	s.markDirty(e)
 	s.remove(i)
 
 	// A cooldown keeps charges open after their counter has expired. They go with it only then.
-	if s.slots.find(counter.slotKey, counter.algorithm) >= 0 {
+	if s.cells.find(counter.cellKey, counter.algorithm) >= 0 {
 		return freed
 	}
 

@@ -9,7 +9,7 @@ import (
 )
 
 // groupsPerOrigin bounds the groups of an origin, because callers can invent the names of inline
-// limits. It lets a slot name its group with one byte.
+// limits. It lets a cell name its group with one byte.
 const groupsPerOrigin = 256
 
 // unknownGroup is the ID and the place of the group that has all counters without one of their own:
@@ -31,15 +31,15 @@ type entryCounts struct{ ordinary, kept atomic.Int64 }
 
 // group is the room that one policy, inline limit or Envoy rule takes.
 //
-// Invariant: its counts are the sums of its slots, log blocks, holders and open charges in all shards.
+// Invariant: its counts are the sums of its cells, log blocks, holders and open charges in all shards.
 type group struct {
 	id atomic.Uint32 // Charge.Group
 	probation
 	entryCounts
-	slots     atomic.Int64  // how many of the ordinary entries are slots
+	cells     atomic.Int64  // how many of the ordinary entries are cells
 	borrowed  atomic.Int64  // how many of the kept entries came from the origin's reserve
 	lacked    atomic.Int64  // the entries that its last refused call needed
-	forgotten atomic.Uint64 // slots
+	forgotten atomic.Uint64 // cells
 }
 
 // originGroups has the groups of one origin, and the sums of their counts.

@@ -40,7 +40,7 @@ func (t *Table) idleLimit() (time.Duration, bool) {
 	return shortestIdle + time.Duration(slack*float64(longestIdle-shortestIdle)), true
 }
 
-// evictIdle locks s, and evicts idle Redis keys from n slots, starting at from. With the first slot,
+// evictIdle locks s, and evicts idle Redis keys from n cells, starting at from. With the first cell,
 // it also examines a sample of the values. It returns the number of keys evicted.
 func (t *Table) evictIdle(s *shard, now Instant, from, n int) (evicted int) {
 	limit, limited := t.idleLimit()
@@ -64,9 +64,9 @@ func (t *Table) evictIdle(s *shard, now Instant, from, n int) (evicted int) {
 		evicted = s.evictValues(evictable)
 	}
 
-	for i := from; i < min(from+n, s.slots.len()); i++ {
-		e := s.slots.at(i)
-		if s.slots.full(i) && e.isRedisCounter() && evictable(e.id.lo, unpackCounter(e.state)) {
+	for i := from; i < min(from+n, s.cells.len()); i++ {
+		e := s.cells.at(i)
+		if s.cells.full(i) && e.isRedisCounter() && evictable(e.id.lo, unpackCounter(e.state)) {
 			s.markDirty(e)
 			s.remove(i)
 			evicted++

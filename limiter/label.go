@@ -58,13 +58,13 @@ func (s *shard) isAccountFor(a account, o Origin, l label) bool {
 	return gs != nil && a.origin == o && a.kept == (l.rank == rankKept) && gs.of(a).id.Load() == l.group
 }
 
-// accountOf returns the account of one of the shard's slots.
-func (s *shard) accountOf(e *slot) account {
-	return account{origin: e.origin(), place: s.slots.place(s.slots.indexOf(e)), kept: e.kept()}
+// accountOf returns the account of one of the shard's cells.
+func (s *shard) accountOf(e *cell) account {
+	return account{origin: e.origin(), place: s.cells.place(s.cells.indexOf(e)), kept: e.kept()}
 }
 
-// labelOf returns the label of one of the shard's slots.
-func (s *shard) labelOf(e *slot) label {
+// labelOf returns the label of one of the shard's cells.
+func (s *shard) labelOf(e *cell) label {
 	if s.budget.groups == nil {
 		return label{}
 	}
@@ -89,7 +89,7 @@ func (s *shard) count(a account, n int) {
 }
 
 // countBlocks adds n log blocks, which may be negative, to the origin and the account of e.
-func (s *shard) countBlocks(e *slot, n int) {
+func (s *shard) countBlocks(e *cell, n int) {
 	if n != 0 {
 		s.budget.entries[e.origin()].Add(int64(n))
 		s.count(s.accountOf(e), n)
@@ -97,13 +97,13 @@ func (s *shard) countBlocks(e *slot, n int) {
 }
 
 // freeBlocks returns n log blocks of e to the budget.
-func (s *shard) freeBlocks(e *slot, n int) {
+func (s *shard) freeBlocks(e *cell, n int) {
 	s.countBlocks(e, -n)
 	s.budget.release(n)
 }
 
-// countSlots adds n slots, which may be negative, to an account and its origin.
-func (s *shard) countSlots(a account, n int) {
+// countCells adds n cells, which may be negative, to an account and its origin.
+func (s *shard) countCells(a account, n int) {
 	s.budget.entries[a.origin].Add(int64(n))
 	if s.budget.groups == nil {
 		return
@@ -111,18 +111,18 @@ func (s *shard) countSlots(a account, n int) {
 
 	s.count(a, n)
 	if !a.kept {
-		s.budget.groups.of(a).slots.Add(int64(n))
+		s.budget.groups.of(a).cells.Add(int64(n))
 	}
 	if a.place == unknownGroup && a.origin != OriginRedis {
 		s.unlabeled += int32(n)
 	}
 }
 
-// enroll puts a slot that is in no account into a, with the rank and the probation of l.
-func (s *shard) enroll(e *slot, a account, l label) {
-	e.flags = e.flags&^(originFlags|cohortFlags) | slotFlags(a.origin)
-	s.slots.setPlace(s.slots.indexOf(e), a.place)
-	s.countSlots(a, 1)
+// enroll puts a cell that is in no account into a, with the rank and the probation of l.
+func (s *shard) enroll(e *cell, a account, l label) {
+	e.flags = e.flags&^(originFlags|cohortFlags) | cellFlags(a.origin)
+	s.cells.setPlace(s.cells.indexOf(e), a.place)
+	s.countCells(a, 1)
 	if a.kept {
 		e.setRank(rankKept)
 		return
@@ -135,14 +135,14 @@ func (s *shard) enroll(e *slot, a account, l label) {
 
 		// The counters of a whole partition are not new keys, and must not end the probation of others.
 		if !s.loading {
-			g.noteNewSlot()
+			g.noteNewCell()
 		}
 	}
 }
 
 // relabel moves e with its log and open charges to the account for o and l. It reports whether
 // that is another account. A counter keeps its group if l names none.
-func (s *shard) relabel(e *slot, o Origin, l label) (moved bool) {
+func (s *shard) relabel(e *cell, o Origin, l label) (moved bool) {
 	from := s.accountOf(e)
 	if s.isAccountFor(from, o, l) {
 		return false
@@ -158,7 +158,7 @@ func (s *shard) relabel(e *slot, o Origin, l label) (moved bool) {
 
 	blocks := s.blocksOf(e)
 	s.countBlocks(e, -blocks)
-	s.countSlots(from, -1)
+	s.countCells(from, -1)
 	s.enroll(e, to, l)
 	s.countBlocks(e, blocks)
 
@@ -171,7 +171,7 @@ func (s *shard) relabel(e *slot, o Origin, l label) (moved bool) {
 }
 
 // blocksOf returns the number of log blocks that e has.
-func (s *shard) blocksOf(e *slot) int {
+func (s *shard) blocksOf(e *cell) int {
 	if e.algorithm() != SlidingLog {
 		return 0
 	}
@@ -179,16 +179,16 @@ func (s *shard) blocksOf(e *slot) int {
 }
 
 // mayBeMislabeled reports whether a call might know more of the counter at e than its label says.
-// It does not read the slot's group, which would cost every take a cache miss.
-func (s *shard) mayBeMislabeled(e *slot, call *Call, c *Charge) bool {
+// It does not read the cell's group, which would cost every take a cache miss.
+func (s *shard) mayBeMislabeled(e *cell, call *Call, c *Charge) bool {
 	return s.unlabeled > 0 || (!e.kept() && call.keeps(c))
 }
 
-// correctLabel applies l, the label that call would give a new slot, to an existing one.
+// correctLabel applies l, the label that call would give a new cell, to an existing one.
 //
-// A slot becomes kept whenever a call says so. It stops being kept only if its group was unknown.
+// A cell becomes kept whenever a call says so. It stops being kept only if its group was unknown.
 // Otherwise a caller could make a conserved inline limit forgettable by checking it without that option.
-func (s *shard) correctLabel(e *slot, call *Call, l label) {
+func (s *shard) correctLabel(e *cell, call *Call, l label) {
 	becomesKept := l.rank == rankKept && !e.kept()
 
 	// Other calls, such as a Release, do not say whether the limit is conserved.
@@ -208,7 +208,7 @@ func (s *shard) correctLabel(e *slot, call *Call, l label) {
 }
 
 // adoptLabel gives e the origin and the label that its copy from another table has.
-func (s *shard) adoptLabel(e *slot, o Origin, l label) {
+func (s *shard) adoptLabel(e *cell, o Origin, l label) {
 	// An earlier release drops the origin, which then reads as 0. The higher one is the real one.
 	o = max(o, e.origin())
 

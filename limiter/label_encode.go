@@ -51,14 +51,14 @@ func (w *writer) marker(m marker) {
 	w.fixed64(m.lo, m.packed()|uint64(m.run))
 }
 
-// labeledSlots writes counters and their markers. It reorders all, so that each label needs one marker.
-func (w *writer) labeledSlots(all []labeledSlot, logs *logSlab) {
+// labeledCells writes counters and their markers. It reorders all, so that each label needs one marker.
+func (w *writer) labeledCells(all []labeledCell, logs *logSlab) {
 	// The zero label has no marker, so it must come last.
 	if len(all) > 1 {
-		slices.SortFunc(all, func(a, b labeledSlot) int { return cmp.Compare(b.label.packed(), a.label.packed()) })
+		slices.SortFunc(all, func(a, b labeledCell) int { return cmp.Compare(b.label.packed(), a.label.packed()) })
 	}
 	for i := range all {
-		w.slot(&all[i].slot, logs)
+		w.cell(&all[i].cell, logs)
 	}
 
 	for len(all) > 0 {
@@ -98,8 +98,8 @@ func (r *reader) marker(longest int) marker {
 	return marker{label: l, lo: key.lo, run: run}
 }
 
-// labelSlots reads the markers that follow the given counters, if any, and returns how many they label.
-func (r *reader) labelSlots(all []labeledSlot) (labeled int) {
+// labelCells reads the markers that follow the given counters, if any, and returns how many they label.
+func (r *reader) labelCells(all []labeledCell) (labeled int) {
 	for r.atMarker() {
 		m := r.marker(len(all) - labeled)
 		for range m.run {

@@ -5,7 +5,7 @@ import "time"
 // This file lets one bucket be checked under different limits, and settled under earlier ones.
 // "A bucket whose limit changes" in DESIGN.md explains the rules. The comments use these terms:
 //
-//   - The whole debt is what the slot stores. It drains at the slot's [pace].
+//   - The whole debt is what the cell stores. It drains at the cell's [pace].
 //   - The visible debt is the part of it that counts against the limit of a call. Suppose that a key
 //     has spent 1,000 units, and its limit is lowered to 10 per minute. That limit sees a debt of
 //     10, so the key waits 6 seconds and not 99 minutes. The higher limit still sees the whole debt.
@@ -15,14 +15,14 @@ import "time"
 // All debts are scaled; see [bucket].
 
 // rateUnchanged reports whether the bucket at e was last charged and last checked with l's count.
-func (e *slot) rateUnchanged(l *Limit) bool {
+func (e *cell) rateUnchanged(l *Limit) bool {
 	return e.pace == paceOf(uint64(l.Count)) && e.flags&(lowered|raised) == 0
 }
 
 // visibleBucket returns the bucket at e as a limit with the parameters t sees it. After a
 // limit is lowered, the debt is capped at the new capacity as of the last charge. An
 // overdrawn bucket instead takes as long to drain as it would at its own pace.
-func (e *slot) visibleBucket(t params) bucket {
+func (e *cell) visibleBucket(t params) bucket {
 	b := bucketOf(e.state)
 	owed := b.owed(t)
 	ceiling := mul128(t.capacity, t.period)
@@ -49,7 +49,7 @@ func (e *slot) visibleBucket(t params) bucket {
 }
 
 // load returns the state of the counter at e to evaluate q against.
-func (s *shard) load(e *slot, q *request) state {
+func (s *shard) load(e *cell, q *request) state {
 	if !e.algorithm().isBucket() {
 		return e.state
 	}
@@ -58,7 +58,7 @@ func (s *shard) load(e *slot, q *request) state {
 
 // loadBucket returns the state of the bucket at e under q's limit; see visibleBucket. Unless q
 // completes an earlier call, it also records whether the limit was lowered or raised.
-func (s *shard) loadBucket(e *slot, q *request) state {
+func (s *shard) loadBucket(e *cell, q *request) state {
 	t := q.limit.params()
 	if e.pace.rate() == 0 && !q.late && t.count > 0 {
 		s.estimatePace(e, q, t)
@@ -80,7 +80,7 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 
 	// Record how this check's limit compares with the pace, so that a late call can tell whether its
 	// own limit is outdated.
-	var flags slotFlags
+	var flags cellFlags
 	switch p := paceOf(t.count); {
 	case seen != e.state: // the limit sees only a part of the debt
 		flags = lowered
@@ -104,12 +104,12 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 
 // estimatePace estimates the drain rate (e.pace) of a bucket from a release that stored none. It
 // does so only if t cannot be the limit that charged the bucket: under t the debt would outlast
-// the slot's expiry, or exceed what a settlement can cause.
-func (s *shard) estimatePace(e *slot, q *request, t params) {
+// the cell's expiry, or exceed what a settlement can cause.
+func (s *shard) estimatePace(e *cell, q *request, t params) {
 	b := bucketOf(e.state)
 	owed := b.owed(t)
 	capacity := mul128(t.capacity, t.period)
-	if e.expires == 0 || !owed.exceeds(capacity) { // the slot is new, or fits t
+	if e.expires == 0 || !owed.exceeds(capacity) { // the cell is new, or fits t
 		return
 	}
 
@@ -131,7 +131,7 @@ func (s *shard) estimatePace(e *slot, q *request, t params) {
 }
 
 // store updates the counter at e from seen, the state that load returned, to next.
-func (s *shard) store(e *slot, q *request, seen, next state) {
+func (s *shard) store(e *cell, q *request, seen, next state) {
 	if !e.algorithm().isBucket() {
 		e.state = next
 	} else if next != seen {
@@ -141,7 +141,7 @@ func (s *shard) store(e *slot, q *request, seen, next state) {
 
 // storeBucket updates the bucket at e from seen, the result of visibleBucket, to next. If seen is
 // only a part of the debt, the change applies to both the visible and the whole debt.
-func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
+func (s *shard) storeBucket(e *cell, now int64, t params, seen, next bucket) {
 	capacity := mul128(t.capacity, t.period)
 	fast := t.withPaceIfFaster(e.pace)
 
@@ -187,7 +187,7 @@ func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
 // setDebt sets the debt of the bucket at e as of since, and marks the bucket as overdrawn. It
 // picks the drain rate (e.pace) that clears the debt within d, but at most t's rate. That rate
 // is rounded up, and the debt with it.
-func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
+func (e *cell) setDebt(debt uint128, since int64, d time.Duration, t params) {
 	// A scaled debt divided by a time is a count. durationUp only serves to round the quotient up.
 	count := min(uint64(debt.durationUp(uint64(d))), t.count)
 	p := paceOf(count)
@@ -206,14 +206,14 @@ func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 
 // keepUntilDrained delays the expiry of the bucket at e until its debt has drained at its stored
 // rate, e.pace.
-func (e *slot) keepUntilDrained(now int64, t params) {
+func (e *cell) keepUntilDrained(now int64, t params) {
 	t = t.withPace(e.pace)
 	drainTime := bucketOf(e.state).debtAt(now, t).durationUp(t.count)
 	e.expires = max(e.expires, expiry(now, drainTime))
 }
 
 // chargeLate adds q's cost to the bucket at e. q's limit, whose parameters are t, may be outdated.
-func (s *shard) chargeLate(e *slot, q *request, t params) {
+func (s *shard) chargeLate(e *cell, q *request, t params) {
 	now := q.now.Mono
 	if e.outdated(t) {
 		e.chargeOutdated(now, t, q.cost)
@@ -233,7 +233,7 @@ func (s *shard) chargeLate(e *slot, q *request, t params) {
 }
 
 // outdated reports whether the latest check of the bucket at e had a lower limit than t.
-func (e *slot) outdated(t params) bool {
+func (e *cell) outdated(t params) bool {
 	if e.flags&lowered != 0 {
 		// The latest check saw only a part of the debt, so a limit that sees all of it is higher.
 		return e.visibleBucket(t).state() == e.state
@@ -245,7 +245,7 @@ func (e *slot) outdated(t params) bool {
 
 // chargeOutdated charges the bucket at e with units that were admitted under t, a limit that has
 // since been lowered. Only those units drain at t's rate.
-func (e *slot) chargeOutdated(now int64, t params, units int64) {
+func (e *cell) chargeOutdated(now int64, t params, units int64) {
 	b := bucketOf(e.state)
 	stored := t.withPace(e.pace)
 	debt := b.debtAt(now, stored)
@@ -281,7 +281,7 @@ func (e *slot) chargeOutdated(now int64, t params, units int64) {
 // refundBucket subtracts debt from the bucket at e. partial is set if the charge was made while
 // t, a lowered limit, capped the bucket's debt (see visibleBucket). Otherwise t may be outdated,
 // and its count is not used.
-func (s *shard) refundBucket(e *slot, now int64, t params, debt uint128, partial bool) {
+func (s *shard) refundBucket(e *cell, now int64, t params, debt uint128, partial bool) {
 	whole := bucketOf(e.state)
 	seen := e.visibleBucket(t)
 
@@ -302,7 +302,7 @@ func (s *shard) refundBucket(e *slot, now int64, t params, debt uint128, partial
 // rebaseCharges drains the open charges of the bucket at e at its stored rate, up to the given
 // time. Call it before a lower rate applies, or they would seem to have drained less than they
 // have.
-func (s *shard) rebaseCharges(e *slot, until int64, t params) {
+func (s *shard) rebaseCharges(e *cell, until int64, t params) {
 	if s.receipts == nil {
 		return
 	}

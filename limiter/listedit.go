@@ -31,15 +31,15 @@ type logPushed struct {
 }
 
 func (e logPushed) apply(s *shard, now Instant, id counterKey) bool {
-	i := s.slots.find(id.slotKey, SlidingLog)
+	i := s.cells.find(id.cellKey, SlidingLog)
 	if i < 0 {
 		s.rebuildIfFull(now)
 		s.budget.add(1)
-		i = s.insert(id.slotKey, SlidingLog, e.origin, label{})
+		i = s.insert(id.cellKey, SlidingLog, e.origin, label{})
 	}
-	to := s.slots.at(i)
+	to := s.cells.at(i)
 
-	// A later edit may rebuild the hash table, which must not drop this slot as expired. The logKept
+	// A later edit may rebuild the hash table, which must not drop this cell as expired. The logKept
 	// that follows the log's edits sets the real expiry, and the label.
 	to.expires = never
 
@@ -61,12 +61,12 @@ type logRefunded struct {
 }
 
 func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
-	i := s.slots.find(id.slotKey, SlidingLog)
+	i := s.cells.find(id.cellKey, SlidingLog)
 	if i < 0 {
 		return true // all of its entries have expired here
 	}
 	if e.receipt == (ReceiptID{}) {
-		s.refundNewestOfLog(s.slots.at(i), e.units)
+		s.refundNewestOfLog(s.cells.at(i), e.units)
 		return true
 	}
 
@@ -74,7 +74,7 @@ func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 	if at < 0 {
 		return false
 	}
-	s.refundLogEntry(s.slots.at(i), &s.receipts.open[id][at], e.units, maxClock) // the owner has found the entry
+	s.refundLogEntry(s.cells.at(i), &s.receipts.open[id][at], e.units, maxClock) // the owner has found the entry
 	return true
 }
 
@@ -88,7 +88,7 @@ type logKept struct {
 }
 
 func (e logKept) apply(s *shard, _ Instant, id counterKey) bool {
-	i := s.slots.find(id.slotKey, SlidingLog)
+	i := s.cells.find(id.cellKey, SlidingLog)
 	if i < 0 {
 		return true // all of its entries have expired here
 	}
@@ -96,7 +96,7 @@ func (e logKept) apply(s *shard, _ Instant, id counterKey) bool {
 		s.remove(i)
 		return true
 	}
-	to := s.slots.at(i)
+	to := s.cells.at(i)
 	log, freed := s.logs.keepNewest(loadLog(to.state), e.units)
 	to.state = log.state()
 	to.expires = e.expires
@@ -131,11 +131,11 @@ func (e chargeOpened) apply(s *shard, _ Instant, id counterKey) bool {
 	if id.algorithm == SlidingLog {
 		// The charge's entry has just been pushed, and logPushed may have given it a later time.
 		// The charge needs that same time to find its entry.
-		i := s.slots.find(id.slotKey, SlidingLog)
-		if i < 0 || s.slots.at(i).unused() {
+		i := s.cells.find(id.cellKey, SlidingLog)
+		if i < 0 || s.cells.at(i).unused() {
 			return false
 		}
-		log := loadLog(s.slots.at(i).state)
+		log := loadLog(s.cells.at(i).state)
 		e.position = logPosition{at: s.logs.newestAt(log)}.state()
 	}
 
@@ -187,11 +187,11 @@ func (s *shard) moveLogEntry(first, second counterEdit) bool {
 	if !isRefund || !isPush || first.counter != second.counter || removed.receipt != (ReceiptID{}) {
 		return false
 	}
-	i := s.slots.find(first.counter.slotKey, SlidingLog)
-	if i < 0 || s.slots.at(i).unused() {
+	i := s.cells.find(first.counter.cellKey, SlidingLog)
+	if i < 0 || s.cells.at(i).unused() {
 		return false
 	}
-	to := s.slots.at(i)
+	to := s.cells.at(i)
 	log := loadLog(to.state)
 	if removed.units != s.logs.newestUnits(log) || pushed.units <= removed.units {
 		return false

@@ -61,8 +61,8 @@ func (c *changes) packEdits(snapshotOf func(lo uint64) *snapshot) {
 func (s *shard) packChangedLog(now Instant, id counterKey, p *snapshot) {
 	// A log that is missing or has expired keeps no units, which deletes it in the replica.
 	kept := logKept{expires: tickAt(now.Mono)}
-	if at := s.slots.find(id.slotKey, SlidingLog); at >= 0 {
-		e := s.slots.at(at)
+	if at := s.cells.find(id.cellKey, SlidingLog); at >= 0 {
+		e := s.cells.at(at)
 		e.flags &^= dirty
 		if !e.expires.passed(now.Mono) {
 			kept = logKept{units: loadLog(e.state).units, expires: e.expires, label: s.labelOf(e)}
@@ -90,10 +90,10 @@ func (s *shard) packLists(now Instant, id counterKey, p *snapshot) {
 	// An open charge finds its log entry by its time. Each message shifts its times by its own delay,
 	// so the log must travel in the same message as the charges.
 	if id.algorithm == SlidingLog {
-		at := s.slots.find(id.slotKey, SlidingLog)
+		at := s.cells.find(id.cellKey, SlidingLog)
 		packed := false
 		if at >= 0 {
-			packed = s.packSlot(now, s.slots.at(at), p)
+			packed = s.packCell(now, s.cells.at(at), p)
 		}
 		if !packed {
 			p.deleted = append(p.deleted, id)

@@ -74,7 +74,7 @@ func (s *shard) returnLoan(now Instant, call *Call) {
 // lend opens the loan that an admitted call asks for, if there are enough tokens and room.
 func (s *shard) lend(now Instant, call *Call, results []Result) {
 	c := &call.Charges[0]
-	if at := s.find(call.Subject, c); at >= 0 && s.slots.at(at).flags&lowered != 0 {
+	if at := s.find(call.Subject, c); at >= 0 && s.cells.at(at).flags&lowered != 0 {
 		return // endLoan could not separate the lower limit's part of the debt from the rest
 	}
 
@@ -114,7 +114,7 @@ func (s *shard) lend(now Instant, call *Call, results []Result) {
 }
 
 // expireLoans ends the subject's expired loans and charges them in full. It may move the
-// shard's slots.
+// shard's cells.
 func (s *shard) expireLoans(subject Subject, now Instant) {
 	over := func(h hold) bool { return h.isLoan() && h.expires <= now.Mono }
 	for s.holds != nil {
@@ -176,14 +176,14 @@ func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 	s.changes.addHolds(subject)
 	defer s.freeHold(&h)
 
-	id := slotKeyOf(subject, h.units[0].tag)
-	i := s.slots.find(id, TokenBucket)
+	id := cellKeyOf(subject, h.units[0].tag)
+	i := s.cells.find(id, TokenBucket)
 	if i < 0 { // the counter was reset or has expired; the loan reserved room for it
 		s.rebuildIfFull(now)
 		s.budget.add(1)
 		i = s.insert(id, TokenBucket, h.origin, h.label)
 	}
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 
 	// The borrower stopped spending when the loan expired. But the bucket may have been charged
 	// since then, and its time must not run backward.
@@ -200,10 +200,10 @@ func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 	}
 	spent := max(h.units[0].cost-unused, 0)
 	q := request{now: Instant{Mono: spentAt}, limit: &limit, cost: spent, late: true}
-	s.forceChargeSlot(e, &q)
+	s.forceChargeCell(e, &q)
 	e.pace |= overdrawn // assume so, because the loan does not record the burst
 
-	// Keep the slot until the new debt has drained.
+	// Keep the cell until the new debt has drained.
 	var r Result
 	evaluate(e.state, &q, &r)
 	e.expires = max(e.expires, expiry(q.now.Mono, r.ResetAfter))

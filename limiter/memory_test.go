@@ -16,17 +16,17 @@ func takeAt(t *testing.T, table *Table, at int64, i int, l *Limit, cost int64) R
 	return results[0]
 }
 
-func (t *Table) size() (slots, blocks int) {
+func (t *Table) size() (cells, blocks int) {
 	for i := range t.shards {
-		slots += t.shards[i].slots.len()
+		cells += t.shards[i].cells.len()
 		if logs := t.shards[i].logs; logs != nil {
 			blocks += len(logs.blocks)
 		}
 	}
-	return slots, blocks
+	return cells, blocks
 }
 
-// A sweep after a flood frees the memory of slots and log blocks.
+// A sweep after a flood frees the memory of cells and log blocks.
 func TestMemoryAfterAFlood(t *testing.T) {
 	t.Parallel()
 	table := NewTestTable(TableOptions{MaxKeys: 300_000})
@@ -42,9 +42,9 @@ func TestMemoryAfterAFlood(t *testing.T) {
 		}
 	}
 	table.Sweep(At(int64(time.Minute)), 1<<30)
-	slots, blocks := table.size()
-	if slots > n/5 || blocks > n/5 {
-		t.Errorf("%d slots and %d blocks for %d counters after a flood of %d", slots, blocks, kept, n)
+	cells, blocks := table.size()
+	if cells > n/5 || blocks > n/5 {
+		t.Errorf("%d cells and %d blocks for %d counters after a flood of %d", cells, blocks, kept, n)
 	}
 	for i := range kept {
 		if r := takeAt(t, table, int64(time.Minute), i, long, 0); r.Remaining != 90 {
@@ -52,8 +52,8 @@ func TestMemoryAfterAFlood(t *testing.T) {
 		}
 	}
 	table.Sweep(At(int64(3*time.Hour)), 1<<30)
-	if slots, _ := table.size(); slots > len(table.shards)*groupSize {
-		t.Errorf("%d slots for no counter", slots)
+	if cells, _ := table.size(); cells > len(table.shards)*groupSize {
+		t.Errorf("%d cells for no counter", cells)
 	}
 }
 

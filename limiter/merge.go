@@ -7,16 +7,16 @@ import (
 
 // merge merges p into the shard, even if that exceeds the table's bounds.
 func (s *shard) merge(now Instant, partition uint, p *snapshot) {
-	if !s.slots.hasRoom(len(p.slots)) {
-		s.rebuild(now, len(p.slots))
+	if !s.cells.hasRoom(len(p.cells)) {
+		s.rebuild(now, len(p.cells))
 	}
 	s.loading = !p.incremental
-	for i := range p.slots {
-		s.mergeSlot(now, &p.slots[i], p)
+	for i := range p.cells {
+		s.mergeCell(now, &p.cells[i], p)
 	}
 	s.loading = false
 
-	// An annex completes a slot, so the slots come first.
+	// An annex completes a cell, so the cells come first.
 	for i := range p.annexes {
 		s.mergeAnnex(&p.annexes[i])
 	}
@@ -39,16 +39,16 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	}
 }
 
-// mergeSlot copies e, a slot of p, into the shard. It replaces a live counter only if e
+// mergeCell copies e, a cell of p, into the shard. It replaces a live counter only if e
 // outlasts it or p is incremental.
-func (s *shard) mergeSlot(now Instant, e *labeledSlot, p *snapshot) {
-	at := s.slots.find(e.id, e.algorithm())
+func (s *shard) mergeCell(now Instant, e *labeledCell, p *snapshot) {
+	at := s.cells.find(e.id, e.algorithm())
 	if at < 0 {
 		at = s.insert(e.id, e.algorithm(), e.origin(), e.label)
 		s.budget.add(1)
 	} else {
 		// The two copies are never added up, because both may come from one state that was sent twice.
-		existing := s.slots.at(at)
+		existing := s.cells.at(at)
 		replaces := p.incremental || existing.expires.passed(now.Mono) || e.outlasts(existing, now)
 		if !replaces {
 			return
@@ -60,7 +60,7 @@ func (s *shard) mergeSlot(now Instant, e *labeledSlot, p *snapshot) {
 		}
 	}
 
-	to := s.slots.at(at)
+	to := s.cells.at(at)
 	if e.algorithm().Windowed() && !p.incremental {
 		// Keep the thresholds that this table has reported in the same window, or it would repeat them.
 		received := windowStateOf(e.state)
@@ -81,7 +81,7 @@ func (s *shard) mergeSlot(now Instant, e *labeledSlot, p *snapshot) {
 
 // adoptLog copies the entries of the log at e, whose state still refers to blocks of from, into
 // the shard's own slab.
-func (s *shard) adoptLog(e *slot, from *logSlab) {
+func (s *shard) adoptLog(e *cell, from *logSlab) {
 	if s.logs == nil {
 		s.logs = new(logSlab)
 	}
@@ -98,7 +98,7 @@ func (s *shard) adoptLog(e *slot, from *logSlab) {
 // outlasts reports whether a merge should prefer e to other, a copy of the same counter.
 // The copy that takes longer to reset wins. Higher usage decides a tie, and decides between
 // two open windows, as when each side of a network split has opened its own.
-func (e *slot) outlasts(other *slot, now Instant) bool {
+func (e *cell) outlasts(other *cell, now Instant) bool {
 	switch e.algorithm() {
 	case TokenBucket, LeakyBucket:
 		a := bucketOf(e.state)
@@ -113,7 +113,7 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 			return cmp.Or(byDebt, byTime, byExpiry) > 0
 		}
 
-		// Otherwise the answer depends on the limit, which a slot does not store. The expiry reflects
+		// Otherwise the answer depends on the limit, which a cell does not store. The expiry reflects
 		// it, but is only the second choice: it is coarse, and each transfer rounds it up.
 		return cmp.Or(byExpiry, byDebt) > 0
 
@@ -144,7 +144,7 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 		}
 		return cmp.Or(byEnd, byUsage) > 0
 
-	case Concurrency: // has no slot
+	case Concurrency: // has no cell
 		return false
 
 	default:

@@ -40,7 +40,7 @@ func (o Origin) String() string {
 	return fmt.Sprintf("origin(%d)", uint8(o))
 }
 
-func (e *slot) origin() Origin { return Origin(e.flags & originFlags) }
+func (e *cell) origin() Origin { return Origin(e.flags & originFlags) }
 
 // origin returns the origin that all of c's charges share. c must have a charge.
 func (c *Call) origin() Origin { return c.Charges[0].Origin }
@@ -76,9 +76,9 @@ func (s *shard) purge(o Origin) (counters int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	for i := range s.slots.len() {
-		e := s.slots.at(i)
-		if !s.slots.full(i) || e.origin() != o {
+	for i := range s.cells.len() {
+		e := s.cells.at(i)
+		if !s.cells.full(i) || e.origin() != o {
 			continue
 		}
 

@@ -5,17 +5,17 @@ import "time"
 // MaxPause is the longest [Pause].
 const MaxPause = time.Hour
 
-// A pause has the slot of a cooldown under a key of its own. So a node that does not know
+// A pause has the cell of a cooldown under a key of its own. So a node that does not know
 // pauses still replicates, hands off and saves them.
 const (
 	pauseAlgorithm = TokenBucket | cooldownBit
-	// pauseMark is the upper half of the key's hi. It tells a merge that a slot may be a pause.
+	// pauseMark is the upper half of the key's hi. It tells a merge that a cell may be a pause.
 	pauseMark = 0x70617573 // "paus" in ASCII
 )
 
 // pauseKey returns the key of the subject's pause.
-func pauseKey(subject Subject) slotKey {
-	return slotKey{hi: pauseMark<<32 | mix64(subject.Hi)>>32, lo: subject.Lo}
+func pauseKey(subject Subject) cellKey {
+	return cellKey{hi: pauseMark<<32 | mix64(subject.Hi)>>32, lo: subject.Lo}
 }
 
 // Paused returns the time left in the subject's [Pause], or 0.
@@ -32,15 +32,15 @@ func (t *Table) Paused(now Instant, subject Subject) time.Duration {
 func (s *shard) hasPauses(now Instant) bool { return now.Mono < s.pausedUntil }
 
 // trackPause updates s.pausedUntil if e is a pause.
-func (s *shard) trackPause(e *slot) {
+func (s *shard) trackPause(e *cell) {
 	if e.algorithm() == pauseAlgorithm && e.id.hi>>32 == pauseMark {
 		s.pausedUntil = max(s.pausedUntil, cooldownStateOf(e.state).end())
 	}
 }
 
-// findPause returns the slot index of the subject's pause, or -1.
+// findPause returns the cell index of the subject's pause, or -1.
 func (s *shard) findPause(subject Subject) int {
-	return s.slots.find(pauseKey(subject), pauseAlgorithm)
+	return s.cells.find(pauseKey(subject), pauseAlgorithm)
 }
 
 // pauseLeft returns the time left in the subject's pause, or 0.
@@ -52,7 +52,7 @@ func (s *shard) pauseLeft(now Instant, subject Subject) time.Duration {
 	if i < 0 {
 		return 0
 	}
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	return time.Duration(max(cooldownStateOf(e.state).end()-now.Mono, 0))
 }
 
@@ -67,7 +67,7 @@ func (s *shard) pause(now Instant, call *Call, results []Result) error {
 			}
 			i = s.insert(pauseKey(call.Subject), pauseAlgorithm, call.origin(), l)
 		}
-		e := s.slots.at(i)
+		e := s.cells.at(i)
 		e.state = cooldownState{began: now.Mono, longest: call.TTL}.state()
 		e.expires = expiry(now.Mono, call.TTL)
 		s.trackPause(e)

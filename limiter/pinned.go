@@ -30,18 +30,18 @@ func (t *Table) Remove(id CounterID) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dropCounter(counterKey{slotKey: slotKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm})
+	s.dropCounter(counterKey{cellKey: cellKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm})
 }
 
-// pin implements Pin. It returns the counter's slot, or nil if it is unused.
-func (s *shard) pin(now Instant, id CounterID, group uint32, c DurableCounter) *slot {
+// pin implements Pin. It returns the counter's cell, or nil if it is unused.
+func (s *shard) pin(now Instant, id CounterID, group uint32, c DurableCounter) *cell {
 	if c.End <= now.Wall {
 		c = DurableCounter{}
 	}
 	unusedInLedger := c.End == 0
 
-	key := slotKeyOf(id.Subject, id.Tag)
-	at := s.slots.find(key, id.Algorithm)
+	key := cellKeyOf(id.Subject, id.Tag)
+	at := s.cells.find(key, id.Algorithm)
 	if at < 0 {
 		if unusedInLedger {
 			return nil
@@ -51,7 +51,7 @@ func (s *shard) pin(now Instant, id CounterID, group uint32, c DurableCounter) *
 		s.budget.add(1)
 		at = s.insert(key, id.Algorithm, OriginPolicy, label{group: group})
 	}
-	e := s.slots.at(at)
+	e := s.cells.at(at)
 	if !e.kept() || s.unlabeled > 0 {
 		s.relabel(e, e.origin(), label{group: group})
 	}
@@ -164,7 +164,7 @@ func (s *shard) loadPinned(now Instant, call *Call, changes []DurableChange) {
 
 		changes[i].Used = windowStateOf(e.state).used
 
-		// markDirty skips a slot that is already dirty, so this keeps the counter out of the
+		// markDirty skips a cell that is already dirty, so this keeps the counter out of the
 		// changes that the table replicates. readPinned clears the flag.
 		e.flags |= dirty
 	}
@@ -183,7 +183,7 @@ func (s *shard) readPinned(call *Call, changes []DurableChange) {
 
 		var after DurableCounter
 		if at := s.find(call.Subject, c); at >= 0 {
-			e := s.slots.at(at)
+			e := s.cells.at(at)
 			e.flags = e.flags&^dirty | pinned
 			w := windowStateOf(e.state)
 			after = DurableCounter{Used: w.used, End: w.end, Reports: w.reports}
@@ -210,7 +210,7 @@ func (s *shard) correctPinned(now Instant, call *Call, results []Result, changes
 	}
 
 	// A new counter has no expiry until the peek below, so a rebuild between two charges would drop it.
-	if !s.slots.hasRoom(len(call.Charges)) {
+	if !s.cells.hasRoom(len(call.Charges)) {
 		s.rebuild(now, len(call.Charges))
 	}
 

@@ -8,7 +8,7 @@ import (
 )
 
 // In a large table a call spends most of its time on three cache misses: the shard, a
-// control word and the slot. Prefetching overlaps them with each other, and with those of
+// control word and the cell. Prefetching overlaps them with each other, and with those of
 // the next calls in a batch.
 
 // PrefetchDistance is how many calls ahead [Table.Prefetch] should run in a batch.
@@ -19,13 +19,13 @@ const PrefetchDistance = 6
 func (t *Table) Prefetch(subject Subject, tag uint64) {
 	i := t.shardIndex(t.partitions.of(subject.Lo))
 	t.prefetchShard(i)
-	t.addresses[i].prefetch(slotKeyOf(subject, tag).hash())
+	t.addresses[i].prefetch(cellKeyOf(subject, tag).hash())
 }
 
 // PrefetchChanges prefetches the first counter in a state from [Table.Changed], ahead of
 // [Table.Update]. Such a state seldom has more than one. Malformed input is harmless.
 func (t *Table) PrefetchChanges(state []byte) {
-	// A counter's record begins with a byte for its algorithm, and then its slotKey.
+	// A counter's record begins with a byte for its algorithm, and then its cellKey.
 	const keyBytes = 16
 	record, incremental := bytes.CutPrefix(state, []byte{stateVersion, recordChanges})
 	record = bytes.TrimPrefix(record, []byte{recordEdited})
@@ -38,7 +38,7 @@ func (t *Table) PrefetchChanges(state []byte) {
 	t.Prefetch(subject, 0) // the key already includes the tag
 
 	addresses := &t.addresses[t.shardIndex(t.partitions.of(subject.Lo))]
-	control, _ := addresses.of(slotKeyOf(subject, 0).hash())
+	control, _ := addresses.of(cellKeyOf(subject, 0).hash())
 	prefetch(addresses.placesOf(control), controlBytes)
 }
 
@@ -84,12 +84,12 @@ func (s *logSlab) prefetchNewest(g callLog) {
 	}
 }
 
-// slotAddresses publishes the addresses of a shard's slots for use without its lock.
+// cellAddresses publishes the addresses of a shard's cells for use without its lock.
 // Readers may see a partial update, which is safe because they only prefetch.
-type slotAddresses struct{ control, entries, groups atomic.Uintptr }
+type cellAddresses struct{ control, entries, groups atomic.Uintptr }
 
 // set stores the addresses of the arrays of s, so that Prefetch can read them without a lock.
-func (l *slotAddresses) set(s *slots) {
+func (l *cellAddresses) set(s *cells) {
 	l.control.Store(addressOf(unsafe.SliceData(s.control))) //nolint:gosec // see addressOf
 	l.entries.Store(addressOf(unsafe.SliceData(s.entries))) //nolint:gosec // see addressOf
 	l.groups.Store(uintptr(len(s.control)))
@@ -98,24 +98,24 @@ func (l *slotAddresses) set(s *slots) {
 // The sizes of a control word, and of half of its group.
 const (
 	controlBytes = groupSize
-	halfBytes    = groupSize / 2 * unsafe.Sizeof(slot{})
+	halfBytes    = groupSize / 2 * unsafe.Sizeof(cell{})
 )
 
 // of returns the addresses of a hash's control word and its preferred half of the group.
-func (l *slotAddresses) of(hash uint64) (control, half uintptr) {
+func (l *cellAddresses) of(hash uint64) (control, half uintptr) {
 	g := uintptr(homeGroup(hash, int(l.groups.Load())))
 	return l.control.Load() + g*controlBytes,
 		l.entries.Load() + (2*g+uintptr(preferredHalf(hash)))*halfBytes
 }
 
-// placesOf returns the address of the word of [slots.places] that belongs to a control word.
+// placesOf returns the address of the word of [cells.places] that belongs to a control word.
 // Replication reads it, but a take of a known key does not.
-func (l *slotAddresses) placesOf(control uintptr) uintptr {
+func (l *cellAddresses) placesOf(control uintptr) uintptr {
 	return control + l.groups.Load()*controlBytes
 }
 
 // prefetch prefetches the memory that a lookup of hash reads first.
-func (l *slotAddresses) prefetch(hash uint64) {
+func (l *cellAddresses) prefetch(hash uint64) {
 	control, half := l.of(hash)
 	prefetch(half, halfBytes)
 	prefetch(control, controlBytes)

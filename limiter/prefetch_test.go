@@ -8,7 +8,7 @@ import (
 )
 
 // Prefetching the wrong address changes no result, so this test compares addresses.
-func TestPrefetchCoversMostSlots(t *testing.T) {
+func TestPrefetchCoversMostCells(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	limit := PerMinute(1)
@@ -18,14 +18,14 @@ func TestPrefetchCoversMostSlots(t *testing.T) {
 	for i := range subjects {
 		subjects[i] = Subject{random.Uint64(), random.Uint64()}
 		call.Subject = subjects[i]
-		table.Prefetch(call.Subject, 7) // the first calls find shards without slots
+		table.Prefetch(call.Subject, 7) // the first calls find shards without cells
 		testkit.Must(t, table.Do(At(0), &call, make([]Result, 1)))
 	}
 	hits := 0
 	for _, subject := range subjects {
 		s := table.shardOf(subject)
-		_, half := s.addresses.of(slotKeyOf(subject, 7).hash())
-		if addressOf(s.slots.at(s.find(subject, &call.Charges[0])))-half < halfBytes {
+		_, half := s.addresses.of(cellKeyOf(subject, 7).hash())
+		if addressOf(s.cells.at(s.find(subject, &call.Charges[0])))-half < halfBytes {
 			hits++
 		}
 	}

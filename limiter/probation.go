@@ -12,31 +12,31 @@ import "sync/atomic"
 // The difference allows for forgetting in batches, which runs ahead of the new keys.
 const cohortsPerGroup = 8
 
-// A slot's flags store the number of its cohort modulo 3, plus 1. They store 0 once a scan has
-// seen that its probation is over. A slot that no scan saw in time merely gets another probation.
+// A cell's flags store the number of its cohort modulo 3, plus 1. They store 0 once a scan has
+// seen that its probation is over. A cell that no scan saw in time merely gets another probation.
 const (
 	cohortShift            = 6
-	cohortFlags  slotFlags = 3 << cohortShift
+	cohortFlags  cellFlags = 3 << cohortShift
 	cohortStamps           = 3
 )
 
 // probation tracks the cohorts of a group.
 type probation struct {
 	cohort    atomic.Uint64 // number of the latest one
-	members   atomic.Int64  // slots that have joined it
+	members   atomic.Int64  // cells that have joined it
 	displaced atomic.Int64  // entries that were forgotten since it began
 }
 
-// stampOf returns the flags of a cohort's slots.
-func stampOf(cohort uint64) slotFlags { return slotFlags(cohort%cohortStamps+1) << cohortShift }
+// stampOf returns the flags of a cohort's cells.
+func stampOf(cohort uint64) cellFlags { return cellFlags(cohort%cohortStamps+1) << cohortShift }
 
 // startProbation puts e into the latest cohort.
-func (p *probation) startProbation(e *slot) {
+func (p *probation) startProbation(e *cell) {
 	e.flags = e.flags&^cohortFlags | stampOf(p.cohort.Load())
 }
 
 // updateProbation ends the probation of e if its cohort is not one of the latest two.
-func (p *probation) updateProbation(e *slot) {
+func (p *probation) updateProbation(e *cell) {
 	// The third latest cohort has the same stamp as the next one.
 	if e.flags&cohortFlags == stampOf(p.cohort.Load()+1) {
 		e.flags &^= cohortFlags
@@ -44,7 +44,7 @@ func (p *probation) updateProbation(e *slot) {
 }
 
 // onProbation reports whether e was on probation when it was last updated.
-func (e *slot) onProbation() bool { return e.flags&cohortFlags != 0 }
+func (e *cell) onProbation() bool { return e.flags&cohortFlags != 0 }
 
 // nextCohort begins a cohort, which ends the probation of the second latest.
 func (p *probation) nextCohort() {
@@ -53,10 +53,10 @@ func (p *probation) nextCohort() {
 	p.cohort.Add(1)
 }
 
-// noteNewSlot counts a member of the latest cohort.
-func (g *group) noteNewSlot() {
+// noteNewCell counts a member of the latest cohort.
+func (g *group) noteNewCell() {
 	members := g.members.Add(1)
-	if members <= g.slots.Load()/cohortsPerGroup {
+	if members <= g.cells.Load()/cohortsPerGroup {
 		return
 	}
 

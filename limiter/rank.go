@@ -3,7 +3,7 @@ package limiter
 import "math/bits"
 
 // rank says how much a table would lose by forgetting a counter. Within a group, the lowest rank is
-// forgotten first. A slot does not store its limit, so each call on a counter sets its rank.
+// forgotten first. A cell does not store its limit, so each call on a counter sets its rank.
 // The values are stored and sent to peers, and never change.
 type rank uint8
 
@@ -49,19 +49,19 @@ func rankOfValue(value int64) rank {
 	return min(rankLowest+rank(bits.Len64(uint64(max(value, 0)))), rankSpent)
 }
 
-// A slot stores its rank in the bits that its algorithm does not use. That leaves room for seven algorithms.
+// A cell stores its rank in the bits that its algorithm does not use. That leaves room for seven algorithms.
 const (
 	rankShift = 3
 	rankBits  = 0xf << rankShift
 )
 
 // algorithm returns the algorithm of e. It includes cooldownBit for a cooldown.
-func (e *slot) algorithm() Algorithm { return e.kind &^ rankBits }
+func (e *cell) algorithm() Algorithm { return e.kind &^ rankBits }
 
-func (e *slot) rank() rank { return rank(e.kind & rankBits >> rankShift) }
+func (e *cell) rank() rank { return rank(e.kind & rankBits >> rankShift) }
 
 // kept reports whether e is never forgotten.
-func (e *slot) kept() bool { return e.kind&rankBits == 0 }
+func (e *cell) kept() bool { return e.kind&rankBits == 0 }
 
-// setRank sets the rank of e. Only shard.relabel may change whether a slot in use is kept.
-func (e *slot) setRank(r rank) { e.kind = e.algorithm() | Algorithm(r)<<rankShift }
+// setRank sets the rank of e. Only shard.relabel may change whether a cell in use is kept.
+func (e *cell) setRank(r rank) { e.kind = e.algorithm() | Algorithm(r)<<rankShift }

@@ -19,7 +19,7 @@ const maxOpenCharges = 1 << 12
 
 // counterKey identifies a counter within a shard.
 type counterKey struct {
-	slotKey
+	cellKey
 	algorithm Algorithm
 }
 

@@ -28,7 +28,7 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	if i < 0 {
 		return
 	}
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	t := c.Limit.params()
 	units := min(c.Cost, maxSpent)
 
@@ -51,7 +51,7 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 		if w := windowStateOf(e.state); now.Wall < w.end {
 			e.state = w.reduce(units).state()
 		}
-	case Concurrency: // has no slot
+	case Concurrency: // has no cell
 	}
 
 	s.markDirty(e)
@@ -82,7 +82,7 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 	if i < 0 {
 		return refund // nothing is left to refund
 	}
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	t := c.Limit.params()
 	units = min(units, o.cost)
 
@@ -113,7 +113,7 @@ func (s *shard) refundCharge(now Instant, subject Subject, c *Charge, o *openCha
 		if sameWindow && now.Wall < w.end {
 			e.state = w.reduce(units).state()
 		}
-	case Concurrency: // has no slot
+	case Concurrency: // has no cell
 	}
 
 	s.markDirty(e)

@@ -163,9 +163,9 @@ func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
 	const spareRecords = 32 // room for the states that follow
 
 	// The size is only an estimate. If it is too low, append grows the buffer.
-	records := len(p.slots) + len(p.edits)
-	if cap(r.states) < 2*slotBytes*(1+records) {
-		r.states = make([]byte, 0, slotBytes*(spareRecords+records))
+	records := len(p.cells) + len(p.edits)
+	if cap(r.states) < 2*cellBytes*(1+records) {
+		r.states = make([]byte, 0, cellBytes*(spareRecords+records))
 	}
 
 	state := p.append(r.states, now)

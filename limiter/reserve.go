@@ -23,7 +23,7 @@ type poller struct {
 }
 
 // notePoller is called when the counter at e has denied the charge c.
-func (s *shard) notePoller(now Instant, call *Call, c *Charge, e *slot, r *Result) {
+func (s *shard) notePoller(now Instant, call *Call, c *Charge, e *cell, r *Result) {
 	if e.pace&overdrawn == 0 || e.algorithm() != TokenBucket || call.Reserve || c.LowPriority {
 		return
 	}

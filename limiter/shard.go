@@ -23,19 +23,19 @@ type shard struct {
 type shardFields struct {
 	mu     sync.Mutex
 	clock  Instant // latest time of any call on this shard
-	slots  slots
+	cells  cells
 	budget *budgets // shared by all shards
 	// pausedUntil is an Instant.Mono by which all pauses in the shard have ended. Calls after that
 	// time skip the lookup of their subject's pause.
 	pausedUntil int64
 	// In a table that forgets, grown counts the entries that were added since a call last made up
-	// for them, and unlabeled the slots of unknown group, other than Redis keys.
+	// for them, and unlabeled the cells of unknown group, other than Redis keys.
 	grown, unlabeled int32
 
 	holds     *holdStore     // nil while there are no holds
 	values    *valueStore    // nil while there are none
 	changes   *changes       // nil if the table does not track them
-	addresses *slotAddresses // for prefetching slots
+	addresses *cellAddresses // for prefetching cells
 
 	// A simple take of a known key reads none of the following fields, so they are not prefetched.
 
@@ -77,12 +77,12 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 			concurrency(s.holdersOf(now, call.Subject, c), &q, r)
 		default:
 			at := s.find(call.Subject, c)
-			if at >= 0 && s.mayBeMislabeled(s.slots.at(at), call, c) {
-				s.correctLabel(s.slots.at(at), call, call.counterLabel(c))
+			if at >= 0 && s.mayBeMislabeled(s.cells.at(at), call, c) {
+				s.correctLabel(s.cells.at(at), call, call.counterLabel(c))
 			}
-			s.peekSlot(at, &q, r)
+			s.peekCell(at, &q, r)
 			if at >= 0 && !r.Allowed && call.Op.asksAdmission() {
-				s.notePoller(now, call, c, s.slots.at(at), r)
+				s.notePoller(now, call, c, s.cells.at(at), r)
 			}
 		}
 
@@ -164,7 +164,7 @@ func (c *Charge) isSimple() bool {
 func (s *shard) takeOne(now Instant, call *Call, results []Result) error {
 	c := &call.Charges[0]
 	r := &results[0]
-	i := s.slots.find(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
+	i := s.cells.find(cellKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
 	if i < 0 {
 		return s.takeNew(now, call, results)
 	}
@@ -175,7 +175,7 @@ func (s *shard) takeOne(now Instant, call *Call, results []Result) error {
 	q.cost = c.Cost
 	q.take = true
 
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	if s.mayBeMislabeled(e, call, c) {
 		s.correctLabel(e, call, call.counterLabel(c))
 	}
@@ -211,7 +211,7 @@ func (s *shard) takeOne(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// takeNew continues takeOne for a counter that has no slot, and inserts one if the
+// takeNew continues takeOne for a counter that has no cell, and inserts one if the
 // call is charged.
 func (s *shard) takeNew(now Instant, call *Call, results []Result) error {
 	c := &call.Charges[0]
@@ -235,7 +235,7 @@ func (s *shard) takeNew(now Instant, call *Call, results []Result) error {
 	}
 
 	at := s.insertCounter(call, c)
-	e := s.slots.at(at)
+	e := s.cells.at(at)
 	e.state = next
 	if e.algorithm().isBucket() {
 		e.pace = paceOf(c.Limit.params().count)
@@ -244,33 +244,33 @@ func (s *shard) takeNew(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// insert adds an unused slot and returns its index. The caller must have made room.
-func (s *shard) insert(id slotKey, a Algorithm, o Origin, l label) int {
+// insert adds an unused cell and returns its index. The caller must have made room.
+func (s *shard) insert(id cellKey, a Algorithm, o Origin, l label) int {
 	if s.receipts != nil && a.isBucket() {
-		// Open charges can outlive their bucket's slot. Their units have drained, so settling
-		// them must not refund what later calls put into the new slot.
-		s.drainCharges(counterKey{slotKey: id, algorithm: a})
+		// Open charges can outlive their bucket's cell. Their units have drained, so settling
+		// them must not refund what later calls put into the new cell.
+		s.drainCharges(counterKey{cellKey: id, algorithm: a})
 	}
 
-	i := s.slots.insert(id, a)
-	s.enroll(s.slots.at(i), s.accountFor(o, l), l)
+	i := s.cells.insert(id, a)
+	s.enroll(s.cells.at(i), s.accountFor(o, l), l)
 	return i
 }
 
 // insertCounter is insert for the counter that call charges with c.
 func (s *shard) insertCounter(call *Call, c *Charge) int {
-	return s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin, call.counterLabel(c))
+	return s.insert(cellKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin, call.counterLabel(c))
 }
 
-// makeRoomForOne reserves room for one more slot. It returns false if the table is full.
+// makeRoomForOne reserves room for one more cell. It returns false if the table is full.
 func (s *shard) makeRoomForOne(now Instant, o Origin, l label) bool {
 	s.rebuildIfFull(now)
 	return s.budget.reserveIn(s.accountFor(o, l), 1)
 }
 
-// rebuildIfFull makes sure that the hash table can take one more slot. It reserves no entry.
+// rebuildIfFull makes sure that the hash table can take one more cell. It reserves no entry.
 func (s *shard) rebuildIfFull(now Instant) {
-	if !s.slots.hasRoom(1) {
+	if !s.cells.hasRoom(1) {
 		s.rebuild(now, 1)
 	}
 }
@@ -281,7 +281,7 @@ func (s *shard) reset(now Instant, call *Call, results []Result) {
 		c := &call.Charges[i]
 		if c.CooldownOnly {
 			if at := s.findCooldown(call.Subject, c); at >= 0 {
-				s.markDirty(s.slots.at(at)) // so that the replicas remove it too
+				s.markDirty(s.cells.at(at)) // so that the replicas remove it too
 				s.remove(at)
 			}
 			continue
@@ -294,7 +294,7 @@ func (s *shard) reset(now Instant, call *Call, results []Result) {
 		}
 		for _, at := range indexes {
 			if at >= 0 {
-				s.markDirty(s.slots.at(at)) // so that the replicas remove it too
+				s.markDirty(s.cells.at(at)) // so that the replicas remove it too
 				s.remove(at)
 			}
 		}
@@ -311,9 +311,9 @@ func (s *shard) reset(now Instant, call *Call, results []Result) {
 
 // updateExpiry sets the expiry and the rank of the counter at e from r. It marks the counter dirty
 // if q has charged it, or if the expiry has changed.
-func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
+func (s *shard) updateExpiry(e *cell, q *request, r *Result) {
 	if !e.kept() {
-		// Most calls leave the rank as it is. Storing it anyway would delay the next read of the slot.
+		// Most calls leave the rank as it is. Storing it anyway would delay the next read of the cell.
 		if next := rankOf(r.Remaining, q.limit.Capacity()); next != e.rank() {
 			e.setRank(next)
 		}
@@ -321,7 +321,7 @@ func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 
 	expires := expiry(q.now.Mono, r.ResetAfter)
 	if q.charges() && r.Allowed {
-		// Under a lowered limit, r describes only a part of the bucket's debt. The slot must
+		// Under a lowered limit, r describes only a part of the bucket's debt. The cell must
 		// stay until the whole debt has drained.
 		if e.flags&lowered == 0 || expires > e.expires {
 			e.expires = expires
@@ -333,7 +333,7 @@ func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	}
 
 	// A call that charges nothing can only extend the expiry, as when a lower count drains the
-	// debt more slowly. With a count of 0 a debt never drains, and its slot would stay forever.
+	// debt more slowly. With a count of 0 a debt never drains, and its cell would stay forever.
 	// A fixed window ends whatever its count is.
 	willReset := r.ResetAfter > 0 && (q.limit.Count > 0 || e.algorithm().Windowed())
 	if willReset && expires > e.expires {
@@ -342,14 +342,14 @@ func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	}
 }
 
-// find returns the slot index of c's counter, or -1.
+// find returns the cell index of c's counter, or -1.
 func (s *shard) find(subject Subject, c *Charge) int {
-	return s.slots.find(slotKeyOf(subject, c.Tag), c.Limit.Algorithm)
+	return s.cells.find(cellKeyOf(subject, c.Tag), c.Limit.Algorithm)
 }
 
-// peekSlot evaluates q, which must not charge, against the counter in slot i. An index of
+// peekCell evaluates q, which must not charge, against the counter in cell i. An index of
 // -1 stands for an unused counter.
-func (s *shard) peekSlot(i int, q *request, r *Result) {
+func (s *shard) peekCell(i int, q *request, r *Result) {
 	isLog := q.limit.Algorithm == SlidingLog
 	switch {
 	case i < 0 && isLog:
@@ -357,12 +357,12 @@ func (s *shard) peekSlot(i int, q *request, r *Result) {
 	case i < 0:
 		evaluateWithHolds(state{}, q, r)
 	case isLog:
-		e := s.slots.at(i)
+		e := s.cells.at(i)
 		log := s.trimLog(e, q)
 		s.logs.slidingLog(log, q, r)
 		s.updateExpiry(e, q, r)
 	default:
-		e := s.slots.at(i)
+		e := s.cells.at(i)
 		seen := s.load(e, q)
 		evaluateWithHolds(seen, q, r)
 		s.updateExpiry(e, q, r)
@@ -374,7 +374,7 @@ func (s *shard) peekSlot(i int, q *request, r *Result) {
 // many extra entries.
 func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 	counters, others := s.entriesNeeded(call)
-	if counters > 0 && !s.slots.hasRoom(counters) {
+	if counters > 0 && !s.cells.hasRoom(counters) {
 		// The rebuild may drop expired counters of this very call, so make room for all of its
 		// counters, and count again.
 		s.rebuild(now, len(call.Charges))
@@ -414,7 +414,7 @@ func (s *shard) entriesNeededBy(call *Call, c *Charge) (counters, others int) {
 	if at := s.find(call.Subject, c); at < 0 {
 		counters++
 	} else if c.Limit.Algorithm == SlidingLog {
-		log = loadLog(s.slots.at(at).state)
+		log = loadLog(s.cells.at(at).state)
 	}
 	if c.Limit.Algorithm == SlidingLog {
 		cost := c.Cost
@@ -433,7 +433,7 @@ func (s *shard) chargeOne(call *Call, c *Charge, q *request, r *Result) {
 	if i < 0 {
 		i = s.insertCounter(call, c)
 	}
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	if c.Limit.Algorithm == SlidingLog {
 		s.admitToLog(e, q, r)
 	} else {
@@ -446,24 +446,24 @@ func (s *shard) chargeOne(call *Call, c *Charge, q *request, r *Result) {
 
 // remove deletes the counter at i.
 func (s *shard) remove(i int) {
-	e := s.slots.at(i)
+	e := s.cells.at(i)
 	if e.algorithm() == SlidingLog {
 		s.freeBlocks(e, s.logs.drop(loadLog(e.state)))
 	}
-	s.countSlots(s.accountOf(e), -1)
+	s.countCells(s.accountOf(e), -1)
 	s.budget.release(1)
 	s.budget.markUnsaved()
-	s.slots.remove(i)
+	s.cells.remove(i)
 }
 
-// dropExpired removes the counters in slots [from, to) that have expired. It also ends the
+// dropExpired removes the counters in cells [from, to) that have expired. It also ends the
 // probations that are over.
 func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 	for i := from; i < to; i++ {
-		if !s.slots.full(i) {
+		if !s.cells.full(i) {
 			continue
 		}
-		if e := s.slots.at(i); e.expires.passed(now.Mono) {
+		if e := s.cells.at(i); e.expires.passed(now.Mono) {
 			s.remove(i)
 			dropped++
 		} else if e.onProbation() {
@@ -474,10 +474,10 @@ func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 }
 
 // rebuild drops expired counters and resizes the hash table to fit n more. It returns the
-// number dropped, and invalidates slot indexes and pointers.
+// number dropped, and invalidates cell indexes and pointers.
 func (s *shard) rebuild(now Instant, n int) (dropped int) {
-	dropped = s.dropExpired(now, 0, s.slots.len())
-	s.slots = s.slots.rebuilt(n, s.budget.groups != nil)
-	s.addresses.set(&s.slots)
+	dropped = s.dropExpired(now, 0, s.cells.len())
+	s.cells = s.cells.rebuilt(n, s.budget.groups != nil)
+	s.addresses.set(&s.cells)
 	return dropped
 }

@@ -246,11 +246,11 @@ func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 	}
 
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true, late: call.isLate()}
-	s.forceChargeSlot(s.slots.at(i), &q)
+	s.forceChargeCell(s.cells.at(i), &q)
 }
 
-// forceChargeSlot charges q's cost to the counter at e, even if that exceeds its limit.
-func (s *shard) forceChargeSlot(e *slot, q *request) {
+// forceChargeCell charges q's cost to the counter at e, even if that exceeds its limit.
+func (s *shard) forceChargeCell(e *cell, q *request) {
 	switch {
 	case e.algorithm() == SlidingLog:
 		s.chargeLog(e, q)

@@ -9,7 +9,7 @@ func (s *shard) logBlocksNeeded(g *callLog, l *Limit, cost int64) int {
 }
 
 // takeFromLog evaluates q, the only charge of call, against the log at e, and charges it if it fits.
-func (s *shard) takeFromLog(e *slot, call *Call, q *request, r *Result) error {
+func (s *shard) takeFromLog(e *cell, call *Call, q *request, r *Result) error {
 	// Trimming reads the oldest block, so the newest can load meanwhile.
 	s.logs.prefetchNewest(loadLog(e.state))
 	log := s.trimLog(e, q)
@@ -26,7 +26,7 @@ func (s *shard) takeFromLog(e *slot, call *Call, q *request, r *Result) error {
 }
 
 // admitToLog charges an admitted request to the log at e, and fills r. The caller must have made room.
-func (s *shard) admitToLog(e *slot, q *request, r *Result) {
+func (s *shard) admitToLog(e *cell, q *request, r *Result) {
 	s.chargeLog(e, q)
 	s.logs.slidingLog(loadLog(e.state), q, r)
 
@@ -35,13 +35,13 @@ func (s *shard) admitToLog(e *slot, q *request, r *Result) {
 }
 
 // chargeLog adds q's cost to the log at e. The caller must have made room.
-func (s *shard) chargeLog(e *slot, q *request) {
+func (s *shard) chargeLog(e *cell, q *request) {
 	log := loadLog(e.state)
 	s.addToLog(e, &log, s.logs.chargeUnder(q.limit, &log, q.now.Mono, q.cost))
 }
 
 // addToLog applies c to log, which is the log at e, and returns the number of blocks that this has added.
-func (s *shard) addToLog(e *slot, log *callLog, c logCharge) (added int) {
+func (s *shard) addToLog(e *cell, log *callLog, c logCharge) (added int) {
 	if c.units == 0 { // the log or its entry is saturated
 		return 0
 	}
@@ -70,7 +70,7 @@ func (s *shard) addToLog(e *slot, log *callLog, c logCharge) (added int) {
 
 // trimLog removes the entries that are at least one period old from the log at e, and
 // returns the log.
-func (s *shard) trimLog(e *slot, q *request) callLog {
+func (s *shard) trimLog(e *cell, q *request) callLog {
 	periodAgo := q.now.Mono - int64(q.limit.params().period)
 	log, freed := s.logs.trim(loadLog(e.state), periodAgo)
 	e.state = log.state()
@@ -79,7 +79,7 @@ func (s *shard) trimLog(e *slot, q *request) callLog {
 }
 
 // refundLogCharge removes up to units of an open charge from the log at e, if they still count.
-func (s *shard) refundLogCharge(now Instant, e *slot, l *Limit, o *openCharge, units int64) {
+func (s *shard) refundLogCharge(now Instant, e *cell, l *Limit, o *openCharge, units int64) {
 	chargedAt := logPositionOf(o.position).at
 	if !l.hasCoarseLog() {
 		s.refundLogEntry(e, o, units, chargedAt)
@@ -98,7 +98,7 @@ func (s *shard) refundLogCharge(now Instant, e *slot, l *Limit, o *openCharge, u
 
 // refundLogEntry removes up to units from the entry of an open charge. That is the first entry from
 // the charge's time on, unless it is after latest.
-func (s *shard) refundLogEntry(e *slot, o *openCharge, units, latest int64) {
+func (s *shard) refundLogEntry(e *cell, o *openCharge, units, latest int64) {
 	chargedAt := logPositionOf(o.position).at
 	removed := s.reduceLog(e, units, chargedAt, latest)
 	if removed > 0 {
@@ -107,7 +107,7 @@ func (s *shard) refundLogEntry(e *slot, o *openCharge, units, latest int64) {
 }
 
 // refundNewestOfLog removes the newest units from the log at e, or all if it has fewer.
-func (s *shard) refundNewestOfLog(e *slot, units int64) {
+func (s *shard) refundNewestOfLog(e *cell, units int64) {
 	recordEdit(s.changes, e.counter(), logRefunded{units: units})
 	for units > 0 && !e.unused() {
 		newest := s.logs.newestAt(loadLog(e.state))
@@ -116,7 +116,7 @@ func (s *shard) refundNewestOfLog(e *slot, units int64) {
 }
 
 // reduceLog removes up to units from the first entry whose time is in [from, to], and returns their number.
-func (s *shard) reduceLog(e *slot, units, from, to int64) (removed int64) {
+func (s *shard) reduceLog(e *cell, units, from, to int64) (removed int64) {
 	before := loadLog(e.state)
 	after, freed := s.logs.reduce(before, units, from, to)
 	e.state = after.state()
@@ -127,8 +127,8 @@ func (s *shard) reduceLog(e *slot, units, from, to int64) (removed int64) {
 // compactLogs copies the logs to a slab of just their size.
 func (s *shard) compactLogs() {
 	fresh := new(logSlab)
-	for i := range s.slots.len() {
-		if e := s.slots.at(i); s.slots.full(i) && e.algorithm() == SlidingLog {
+	for i := range s.cells.len() {
+		if e := s.cells.at(i); s.cells.full(i) && e.algorithm() == SlidingLog {
 			before := s.blocksOf(e)
 			log := s.logs.copyTo(loadLog(e.state), fresh)
 			e.state = log.state()

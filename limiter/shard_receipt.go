@@ -7,7 +7,7 @@ import (
 
 // counterOf returns the key of the counter that c charges for subject.
 func (c *Charge) counterOf(subject Subject) counterKey {
-	return counterKey{slotKey: slotKeyOf(subject, c.Tag), algorithm: c.Limit.Algorithm}
+	return counterKey{cellKey: cellKeyOf(subject, c.Tag), algorithm: c.Limit.Algorithm}
 }
 
 // openChargeCount returns how many open charges c creates when it is charged. Concurrency
@@ -66,10 +66,10 @@ func (s *shard) countCharges(counter counterKey, open []openCharge) {
 	}
 
 	a := account{kept: true}
-	if at := s.slots.find(counter.slotKey, counter.algorithm); at >= 0 {
-		a = s.accountOf(s.slots.at(at))
-	} else if at := s.slots.find(counter.slotKey, counter.algorithm|cooldownBit); at >= 0 {
-		a = s.accountOf(s.slots.at(at))
+	if at := s.cells.find(counter.cellKey, counter.algorithm); at >= 0 {
+		a = s.accountOf(s.cells.at(at))
+	} else if at := s.cells.find(counter.cellKey, counter.algorithm|cooldownBit); at >= 0 {
+		a = s.accountOf(s.cells.at(at))
 	}
 
 	for i := range open {
@@ -97,7 +97,7 @@ func (s *shard) latestCharge(now Instant, subject Subject, c *Charge) openCharge
 	if c.Limit.Algorithm == SlidingLog {
 		return openCharge{cost: c.Cost, position: logPosition{at: now.Mono}.state()}
 	}
-	e := s.slots.at(s.find(subject, c))
+	e := s.cells.at(s.find(subject, c))
 	position := s.load(e, &request{limit: c.Limit, late: true})
 	return openCharge{cost: c.Cost, position: position, partial: position != e.state}
 }

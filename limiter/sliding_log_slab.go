@@ -20,7 +20,7 @@ type logBlock struct {
 // blockRef is the 1-based index of a block in a slab. Zero means no block.
 type blockRef uint32
 
-// logSlab stores those of a shard's sliding logs that do not fit in slots. The blocks contain no
+// logSlab stores those of a shard's sliding logs that do not fit in cells. The blocks contain no
 // pointers, so the garbage collector does not scan them.
 //
 // Invariants:
@@ -58,7 +58,7 @@ func (g *callLog) lone() bool { return g.newest == 0 && g.units > 0 }
 // wideLogBit is callLog.wide in the word c of a state.
 const wideLogBit = 1 << 16
 
-// loadLog unpacks a callLog from a slot's state.
+// loadLog unpacks a callLog from a cell's state.
 func loadLog(s state) (g callLog) {
 	g.units = s.a
 	if s.b == 0 { // no blocks
@@ -76,7 +76,7 @@ func loadLog(s state) (g callLog) {
 // logUnitsOf returns loadLog(s).units, without unpacking the rest.
 func logUnitsOf(s state) int64 { return s.a }
 
-// state packs g for storage in a slot.
+// state packs g for storage in a cell.
 func (g callLog) state() state {
 	if g.newest == 0 {
 		return state{a: g.units, c: g.loneAt}

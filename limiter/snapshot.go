@@ -11,12 +11,12 @@ import (
 //
 // Invariants:
 //   - Only an incremental snapshot has edits.
-//   - No slot is of a concurrency limit, whose state is in holders.
-//   - The slot of a sliding log refers to blocks of logs, and not of a shard's slab.
+//   - No cell is of a concurrency limit, whose state is in holders.
+//   - The cell of a sliding log refers to blocks of logs, and not of a shard's slab.
 type snapshot struct {
 	incremental bool // has only changes, not the whole partition
-	slots       []labeledSlot
-	logs        logSlab      // entries of the sliding logs in slots
+	cells       []labeledCell
+	logs        logSlab      // entries of the sliding logs in cells
 	deleted     []counterKey // counters to remove
 	holds       []subjectHolds
 	holders     []limitHolders
@@ -42,13 +42,13 @@ type snapshot struct {
 // snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
 var snapshotPool = sync.Pool{New: func() any { return new(snapshot) }}
 
-// reset empties p, keeping only the capacity of p.slots, p.values and p.edits.
+// reset empties p, keeping only the capacity of p.cells, p.values and p.edits.
 func (p *snapshot) reset() {
-	slots := p.slots[:0]
+	cells := p.cells[:0]
 	values := p.values[:0]
 	edits := p.edits[:0]
 	*p = snapshot{} // in place; a literal with fields would be built and then copied
-	p.slots = slots
+	p.cells = cells
 	p.values = values
 	p.edits = edits
 }
@@ -69,25 +69,25 @@ func (p *snapshot) dropWindows(counters []CounterID) {
 
 	dropped := make(map[counterKey]bool, len(counters))
 	for _, id := range counters {
-		key := counterKey{slotKey: slotKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm}
+		key := counterKey{cellKey: cellKeyOf(id.Subject, id.Tag), algorithm: id.Algorithm}
 		dropped[key] = id.Algorithm.Windowed()
 	}
-	p.slots = slices.DeleteFunc(p.slots, func(e labeledSlot) bool { return dropped[e.counter()] })
+	p.cells = slices.DeleteFunc(p.cells, func(e labeledCell) bool { return dropped[e.counter()] })
 }
 
 // addWindow puts a windowed counter into p.
 func (p *snapshot) addWindow(now Instant, c WindowCount) {
-	p.slots = append(p.slots, labeledSlot{slot: slot{
-		id:      slotKeyOf(c.ID.Subject, c.ID.Tag),
+	p.cells = append(p.cells, labeledCell{cell: cell{
+		id:      cellKeyOf(c.ID.Subject, c.ID.Tag),
 		kind:    c.ID.Algorithm,
 		state:   windowState{used: min(c.Used, maxSpent), end: c.End}.state(),
 		expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
 	}})
 }
 
-// labeledSlot is a slot outside a shard. Its label takes the place of its rank and its cohort.
-type labeledSlot struct {
-	slot
+// labeledCell is a cell outside a shard. Its label takes the place of its rank and its cohort.
+type labeledCell struct {
+	cell
 	label label
 }
 
@@ -120,9 +120,9 @@ type settledCharge struct {
 // pack returns a snapshot of the live state of the subjects that match selects.
 func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	p := new(snapshot)
-	for i := range s.slots.len() {
-		if s.slots.full(i) && match(s.slots.at(i).id.lo) {
-			s.packSlot(now, s.slots.at(i), p)
+	for i := range s.cells.len() {
+		if s.cells.full(i) && match(s.cells.at(i).id.lo) {
+			s.packCell(now, s.cells.at(i), p)
 		}
 	}
 
@@ -151,19 +151,19 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	return p
 }
 
-// packSlot adds the counter at e to p, unless it is unused, pinned or expired. It reports whether it did.
-func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
+// packCell adds the counter at e to p, unless it is unused, pinned or expired. It reports whether it did.
+func (s *shard) packCell(now Instant, e *cell, p *snapshot) bool {
 	if e.unused() || e.flags&pinned != 0 || e.expires.passed(now.Mono) {
 		return false
 	}
 
-	p.slots = append(p.slots, labeledSlot{slot: *e, label: s.labelOf(e)})
+	p.cells = append(p.cells, labeledCell{cell: *e, label: s.labelOf(e)})
 	if a := annexStateOf(e.state); needsAnnex(e.algorithm(), a.word) {
 		p.annexes = append(p.annexes, annex{counterKey: e.counter(), annexState: a})
 	}
 	if e.algorithm() == SlidingLog {
 		// p is encoded after the shard is unlocked, so it needs its own copy of the entries.
-		packed := &p.slots[len(p.slots)-1]
+		packed := &p.cells[len(p.cells)-1]
 		packed.state = s.logs.copyTo(loadLog(e.state), &p.logs).state()
 	}
 	return true

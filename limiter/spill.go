@@ -98,8 +98,8 @@ func (s *shard) runSpilling(now Instant, partition uint, call *Call, cascades []
 
 // openWindow returns the state of a windowed counter, or the zero state if its window has ended.
 func (s *shard) openWindow(now Instant, subject Subject, c *Charge) windowState {
-	if at := s.find(subject, c); at >= 0 && now.Wall < windowStateOf(s.slots.at(at).state).end {
-		return windowStateOf(s.slots.at(at).state)
+	if at := s.find(subject, c); at >= 0 && now.Wall < windowStateOf(s.cells.at(at).state).end {
+		return windowStateOf(s.cells.at(at).state)
 	}
 	return windowState{}
 }
@@ -131,7 +131,7 @@ func poolCascade(charges []Charge, cascade SpillCascade, used int64, room func(i
 // moveOverflow divides a charge that the first limit of a cascade has taken in full. It charges each
 // later limit its element of parts, and refunds their sum to the first.
 func (s *shard) moveOverflow(now Instant, call *Call, cascade SpillCascade, parts []int64) {
-	if !s.slots.hasRoom(len(cascade)) {
+	if !s.cells.hasRoom(len(cascade)) {
 		s.rebuild(now, len(cascade))
 	}
 
@@ -160,7 +160,7 @@ func (s *shard) describeCascade(now Instant, call *Call, cascade SpillCascade, r
 	for _, i := range cascade {
 		c := &call.Charges[i]
 		r := &results[i]
-		s.peekSlot(s.find(call.Subject, c), &request{now: now, limit: c.Limit}, r)
+		s.peekCell(s.find(call.Subject, c), &request{now: now, limit: c.Limit}, r)
 		r.Allowed = pool.Allowed
 		r.Contended = pool.Contended
 		r.Repeated = pool.Repeated

@@ -2,7 +2,7 @@ package limiter
 
 import "github.com/murmurate/murmurate/internal/invariants"
 
-// This file checks the lists that a counter keeps outside its slot, and the snapshots that carry them.
+// This file checks the lists that a counter keeps outside its cell, and the snapshots that carry them.
 
 // maxCheckedElements bounds the log entries or holders that one check reads. A list can have
 // thousands, and is checked after operations that take constant time.
@@ -72,9 +72,9 @@ func (b *holderStore) checkInvariants(id counterKey) {
 func (p *snapshot) checkInvariants() {
 	invariants.Check(p.incremental || len(p.edits) == 0, "snapshot: only an incremental snapshot has edits")
 
-	for i := range p.slots {
-		e := &p.slots[i]
-		invariants.Check(e.algorithm() != Concurrency, "snapshot: a concurrency limit has no slot")
+	for i := range p.cells {
+		e := &p.cells[i]
+		invariants.Check(e.algorithm() != Concurrency, "snapshot: a concurrency limit has no cell")
 		if e.algorithm() == SlidingLog {
 			loadLog(e.state).checkInvariants(&p.logs)
 		}

@@ -6,21 +6,21 @@ import (
 	"github.com/murmurate/murmurate/internal/invariants"
 )
 
-// A sweep locks one shard per visit. A visit costs at least minVisit slots of the budget,
-// so that empty shards count too. It scans at most maxVisit slots, so that it holds the
+// A sweep locks one shard per visit. A visit costs at least minVisit cells of the budget,
+// so that empty shards count too. It scans at most maxVisit cells, so that it holds the
 // lock for only microseconds.
 const (
 	minVisit = 16
 	maxVisit = 1024
 )
 
-// slotsPerValue is how many slots a sweep scans in the time that it takes for a Redis value.
-const slotsPerValue = 4
+// cellsPerValue is how many cells a sweep scans in the time that it takes for a Redis value.
+const cellsPerValue = 4
 
-// reclaimBudget is the number of slots that a call sweeps when it finds the table full.
+// reclaimBudget is the number of cells that a call sweeps when it finds the table full.
 const reclaimBudget = 512
 
-// Sweep removes expired state, scanning about budget slots from where the last sweep
+// Sweep removes expired state, scanning about budget cells from where the last sweep
 // stopped. It returns the number of counters, receipts and concurrency slots removed. It
 // also shrinks mostly empty shards, each of which is locked while its counters move.
 // If room is short, it evicts idle Redis keys that have no expiry.
@@ -80,7 +80,7 @@ func (t *Table) reclaim(now Instant) bool {
 func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 	// Allow one extra shard, because the first visit may start mid-shard.
 	for finished := 0; budget > 0 && finished <= len(t.shards); {
-		from := t.sweep.slot
+		from := t.sweep.cell
 		s := &t.shards[t.sweep.shard]
 		visit := min(budget, maxVisit)
 
@@ -89,10 +89,10 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 		dropped += evicted + expired
 		budget -= max(next-from, minVisit)
 
-		t.sweep.slot = next
+		t.sweep.cell = next
 		t.sweep.recordVisit(now, evicted+expired, done, len(t.shards))
 		if done {
-			t.sweep.slot = 0
+			t.sweep.cell = 0
 			t.sweep.shard = (t.sweep.shard + 1) % len(t.shards)
 			finished++
 		}
@@ -100,22 +100,22 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 	return dropped
 }
 
-// sweep locks the shard and removes expired counters from n slots, starting at from. After
-// the last slot it also sweeps the shard's other state. It returns the number of items
-// removed, the next slot, and whether the shard is finished.
+// sweep locks the shard and removes expired counters from n cells, starting at from. After
+// the last cell it also sweeps the shard's other state. It returns the number of items
+// removed, the next cell, and whether the shard is finished.
 func (s *shard) sweep(clock *tableClock, now Instant, from, n int) (dropped, next int, done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	s.clock = clock.advance(now, s.clock)
-	next = min(from+n, s.slots.len())
+	next = min(from+n, s.cells.len())
 	dropped = s.dropExpired(s.clock, from, next)
-	if next < s.slots.len() {
+	if next < s.cells.len() {
 		return dropped, next, false
 	}
 
 	// The caller subtracts next-from from its budget, so this makes it count the values too.
-	next += slotsPerValue * min(s.valueCount(), valueSample)
+	next += cellsPerValue * min(s.valueCount(), valueSample)
 
 	s.sweepHolds(s.clock)
 	dropped += s.sweepHolders(s.clock)
@@ -124,7 +124,7 @@ func (s *shard) sweep(clock *tableClock, now Instant, from, n int) (dropped, nex
 	s.sweepIDs(s.clock)
 	s.batches.deleteFunc(func(b batchRecord) bool { return b.expires <= s.clock.Mono })
 
-	if s.slots.sparse() {
+	if s.cells.sparse() {
 		dropped += s.rebuild(s.clock, 0)
 	}
 	if s.logs != nil && s.logs.sparse() {

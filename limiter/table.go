@@ -59,7 +59,7 @@ type TableOptions struct {
 // [Table.Sweep] regularly.
 type Table struct {
 	shards     []shard
-	addresses  []slotAddresses // one per shard
+	addresses  []cellAddresses // one per shard
 	changes    []changes       // one per shard; nil without TableOptions.Track
 	partitions partitions
 	changed    []atomic.Uint64 // one bit per shard with pending changes; nil without Track
@@ -70,7 +70,7 @@ type Table struct {
 	options    TableOptions
 	sweep      struct {
 		sync.Mutex
-		shard, slot int // where the next sweep resumes
+		shard, cell int // where the next sweep resumes
 		sweepProgress
 	}
 	forgetter       forgetter
@@ -87,7 +87,7 @@ func NewTable(o TableOptions) *Table {
 	t := &Table{partitions: newPartitions(o), options: o}
 	shards := shardsFor(maxKeys, t.partitions.len())
 	t.shards = make([]shard, shards)
-	t.addresses = make([]slotAddresses, shards)
+	t.addresses = make([]cellAddresses, shards)
 	if o.Track {
 		t.changes = make([]changes, shards)
 		t.changed = make([]atomic.Uint64, (shards+63)/64)

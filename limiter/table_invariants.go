@@ -7,10 +7,10 @@ import "github.com/murmurate/murmurate/internal/invariants"
 
 // checkInvariants checks the shard and its stores.
 func (s *shard) checkInvariants() {
-	s.slots.checkInvariants()
-	invariants.Check(0 <= s.unlabeled && s.unlabeled <= s.slots.live, "shard: unlabeled counts some of its slots")
+	s.cells.checkInvariants()
+	invariants.Check(0 <= s.unlabeled && s.unlabeled <= s.cells.live, "shard: unlabeled counts some of its cells")
 	if s.budget.groups != nil {
-		invariants.Check(len(s.slots.places()) == len(s.slots.control), "shard: a table that forgets has a place for each slot")
+		invariants.Check(len(s.cells.places()) == len(s.cells.control), "shard: a table that forgets has a place for each cell")
 	}
 
 	// Other shards change the budgets concurrently, but their parts are never negative.
@@ -38,19 +38,19 @@ func (s *shard) checkPinned(call *Call) {
 			continue
 		}
 		if at := s.find(call.Subject, c); at >= 0 {
-			flags := s.slots.at(at).flags
+			flags := s.cells.at(at).flags
 			invariants.Check(flags&pinned != 0, "shard: DoPinned leaves durable counters pinned")
-			invariants.Check(s.slots.at(at).kept(), "shard: a pinned counter is kept")
+			invariants.Check(s.cells.at(at).kept(), "shard: a pinned counter is kept")
 			invariants.Check(flags&dirty == 0, "shard: DoPinned leaves no durable counter dirty")
 		}
 	}
 }
 
-func (s *slots) checkInvariants() {
+func (s *cells) checkInvariants() {
 	groups := len(s.control)
-	invariants.Check(len(s.entries) == groups*groupSize, "slots: each group has groupSize slots")
-	invariants.Check(0 <= s.live && s.live <= s.filled, "slots: live is between 0 and filled")
-	invariants.Check(int(s.filled) <= groups*maxFilledPerGroup, "slots: at most 7/8 of the slots are filled")
+	invariants.Check(len(s.entries) == groups*groupSize, "cells: each group has groupSize cells")
+	invariants.Check(0 <= s.live && s.live <= s.filled, "cells: live is between 0 and filled")
+	invariants.Check(int(s.filled) <= groups*maxFilledPerGroup, "cells: at most 7/8 of the cells are filled")
 }
 
 func (b *holdStore) checkInvariants() {

@@ -124,17 +124,17 @@ func unpackReports(word int64) reports {
 }
 
 // notifyingWindow returns c's counter if it has thresholds and an open window, or else nil.
-func (s *shard) notifyingWindow(now Instant, subject Subject, c *Charge) *slot {
+func (s *shard) notifyingWindow(now Instant, subject Subject, c *Charge) *cell {
 	if !c.Limit.notifies() || !c.Limit.Algorithm.Windowed() || c.CooldownOnly {
 		return nil
 	}
-	if i := s.find(subject, c); i >= 0 && now.Wall < windowStateOf(s.slots.at(i).state).end {
-		return s.slots.at(i)
+	if i := s.find(subject, c); i >= 0 && now.Wall < windowStateOf(s.cells.at(i).state).end {
+		return s.cells.at(i)
 	}
 	return nil
 }
 
-func (s *shard) setReports(e *slot, r reports) {
+func (s *shard) setReports(e *cell, r reports) {
 	w := windowStateOf(e.state)
 	if word := r.pack(); word != w.reports {
 		w.reports = word

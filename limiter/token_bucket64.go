@@ -36,7 +36,7 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 
 	debt := uint64(b.spent)*period + uint64(b.fraction)
 	if debt > capacity*period {
-		return false // the bucket is overdrawn, or its burst was lowered; see slot.visibleBucket
+		return false // the bucket is overdrawn, or its burst was lowered; see cell.visibleBucket
 	}
 
 	elapsed := uint64(max(mono-b.last, 0))

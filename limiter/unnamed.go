@@ -21,9 +21,9 @@ func (c *Charge) sharedTag() uint64 {
 	return l.Tag()
 }
 
-// findShared returns the slot of the shared counter that precedes c's own, or -1.
+// findShared returns the cell of the shared counter that precedes c's own, or -1.
 func (s *shard) findShared(subject Subject, c *Charge) int {
-	return s.slots.find(slotKeyOf(subject, c.sharedTag()), c.Limit.Algorithm)
+	return s.cells.find(cellKeyOf(subject, c.sharedTag()), c.Limit.Algorithm)
 }
 
 // withSharedCounts lets call, whose limits have no name, meet the counts of release 0.7. It returns
@@ -35,8 +35,8 @@ func (s *shard) withSharedCounts(now Instant, call *Call) *Call {
 		case call.Op == Reset:
 			// Otherwise the next call would copy the count again.
 			if at := s.findShared(call.Subject, c); at >= 0 {
-				s.markDirty(s.slots.at(at)) // so that the replicas remove it too
-				s.changes.addList(s.slots.at(at).counter())
+				s.markDirty(s.cells.at(at)) // so that the replicas remove it too
+				s.changes.addList(s.cells.at(at).counter())
 				s.remove(at)
 			}
 		case s.find(call.Subject, c) >= 0:
@@ -56,10 +56,10 @@ func (s *shard) withSharedCounts(now Instant, call *Call) *Call {
 // copyShared creates c's counter, which must not exist, as a copy of the shared one. It reports whether there is one.
 func (s *shard) copyShared(now Instant, call *Call, c *Charge) bool {
 	at := s.findShared(call.Subject, c)
-	if at < 0 || s.slots.at(at).expires.passed(now.Mono) {
+	if at < 0 || s.cells.at(at).expires.passed(now.Mono) {
 		return false
 	}
-	shared := *s.slots.at(at)
+	shared := *s.cells.at(at)
 
 	// The log is copied through another slab, because the shard's may move as it grows.
 	var logs logSlab
@@ -69,7 +69,7 @@ func (s *shard) copyShared(now Instant, call *Call, c *Charge) bool {
 
 	s.rebuildIfFull(now)
 	s.budget.add(1) // like a counter that arrives from another node, it is never refused
-	e := s.slots.at(s.insertCounter(call, c))
+	e := s.cells.at(s.insertCounter(call, c))
 	e.state = shared.state
 	e.expires = shared.expires
 	e.pace = shared.pace

@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
-// A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
+// A plain counter has the cell of a sliding window, under a tag of its own. So a node that does
 // not know plain counters still replicates, hands off and saves them. The three words are:
 //
 //	a  State.End
@@ -16,7 +16,7 @@ import (
 //	c  the lower half of the value, and below it a bit for State.Expires
 const (
 	counterAlgorithm = SlidingWindow
-	// counterMark tells a merge, which has no tag, that a slot is a plain counter. It is far
+	// counterMark tells a merge, which has no tag, that a cell is a plain counter. It is far
 	// above MaxCount and below maxSpent.
 	counterMark = 0x05a5a5a5 << 32
 )
@@ -73,11 +73,11 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 	return err
 }
 
-// loadCounter returns a plain counter and the index of its slot, or -1.
-func (s *shard) loadCounter(now Instant, id slotKey) (c keyspace.CounterState, at int) {
-	at = s.slots.find(id, counterAlgorithm)
-	if at >= 0 && !s.slots.at(at).expires.passed(now.Mono) {
-		c = unpackCounter(s.slots.at(at).state)
+// loadCounter returns a plain counter and the index of its cell, or -1.
+func (s *shard) loadCounter(now Instant, id cellKey) (c keyspace.CounterState, at int) {
+	at = s.cells.find(id, counterAlgorithm)
+	if at >= 0 && !s.cells.at(at).expires.passed(now.Mono) {
+		c = unpackCounter(s.cells.at(at).state)
 	}
 	return c, at
 }
@@ -89,7 +89,7 @@ func (s *shard) readCounter(now Instant, call *Call, results []Result) {
 		return
 	}
 
-	c, _ := s.loadCounter(now, slotKeyOf(call.Subject, keyspace.CounterTag))
+	c, _ := s.loadCounter(now, cellKeyOf(call.Subject, keyspace.CounterTag))
 	get := keyspace.CounterOp{Kind: keyspace.OpGet}
 	_, answer := get.Apply(c, now.Wall)
 	answerOps(call, results, answer)
@@ -123,7 +123,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 		return nil
 	}
 
-	id := slotKeyOf(call.Subject, keyspace.CounterTag)
+	id := cellKeyOf(call.Subject, keyspace.CounterTag)
 	before, at := s.loadCounter(now, id)
 	after := applyOps(now, call, results, before)
 	after = after.Used(now.Wall, call.Counter[0].MaxLife)
@@ -131,7 +131,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	case after == before:
 		return nil
 	case after == keyspace.CounterState{}: // the operations have deleted the counter
-		s.markDirty(s.slots.at(at))
+		s.markDirty(s.cells.at(at))
 		s.remove(at)
 		return nil
 	case at < 0:
@@ -141,12 +141,12 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 		at = s.insert(id, counterAlgorithm, call.origin(), call.plainLabel())
 	}
 
-	e := s.slots.at(at)
+	e := s.cells.at(at)
 	e.state = packCounter(after)
 	e.labelCounter(call.Counter[0].Database)
 	s.labelPlain(e, call, after.Value)
 
-	// End is wall time, but a slot expires by monotonic time. Converting an unchanged End again would
+	// End is wall time, but a cell expires by monotonic time. Converting an unchanged End again would
 	// prolong the counter if the wall clock has been set back.
 	if after.End != before.End {
 		const maxMillis = math.MaxInt64 / int64(time.Millisecond)
@@ -160,7 +160,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 }
 
 // labelPlain updates the label of a plain counter that call has set to value.
-func (s *shard) labelPlain(e *slot, call *Call, value int64) {
+func (s *shard) labelPlain(e *cell, call *Call, value int64) {
 	switch {
 	case call.origin() > e.origin(): // an earlier release has stored Envoy's counter as a Redis key
 		s.relabel(e, call.origin(), call.plainLabel())

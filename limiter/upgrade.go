@@ -19,9 +19,9 @@ func (s *shard) lastCounterEnd(o Origin) (end int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	for i := range s.slots.len() {
-		e := s.slots.at(i)
-		if !s.slots.full(i) || e.origin() != o {
+	for i := range s.cells.len() {
+		e := s.cells.at(i)
+		if !s.cells.full(i) || e.origin() != o {
 			continue
 		}
 		if e.algorithm() != counterAlgorithm || !isCounter(&e.state) {

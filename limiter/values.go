@@ -112,8 +112,8 @@ func (s *shard) hasRoomForTombstone() bool {
 
 // removeCounter deletes the plain counter of key, if it has one.
 func (s *shard) removeCounter(key Subject) {
-	if at := s.slots.find(slotKeyOf(key, keyspace.CounterTag), counterAlgorithm); at >= 0 {
-		s.markDirty(s.slots.at(at))
+	if at := s.cells.find(cellKeyOf(key, keyspace.CounterTag), counterAlgorithm); at >= 0 {
+		s.markDirty(s.cells.at(at))
 		s.remove(at)
 	}
 }

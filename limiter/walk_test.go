@@ -23,8 +23,8 @@ type chooser interface {
 
 func pick[T any](c chooser, from ...T) T { return from[c.choose(int64(len(from)))] }
 
-// maxWalkSlots is more than the counters and cooldowns of a walk.
-const maxWalkSlots = 48
+// maxWalkCells is more than the counters and cooldowns of a walk.
+const maxWalkCells = 48
 
 // walk applies the same random history to a table of each mode and to the oracle.
 type walk struct {
@@ -60,7 +60,7 @@ func newWalk(c chooser, algorithms ...limiter.Algorithm) *walk {
 	w.now = limiter.Instant{Mono: start + pick(c, int64(0), 12345), Wall: start}
 	// Prevent rebuilds. They drop expired counters, which can affect results when limits change.
 	for _, table := range w.tables {
-		table.Reserve(maxWalkSlots)
+		table.Reserve(maxWalkCells)
 	}
 	for i, a := range algorithms {
 		l := randomLimit(c, a)

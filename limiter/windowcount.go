@@ -14,7 +14,7 @@ type WindowCount struct {
 // Untagged returns an equivalent ID with the tag folded into the subject and a Tag of 0. A
 // table stores counters in this form, and cannot recover the original tag.
 func (id CounterID) Untagged() CounterID {
-	key := slotKeyOf(id.Subject, id.Tag)
+	key := cellKeyOf(id.Subject, id.Tag)
 	return CounterID{Subject: Subject{Hi: key.hi, Lo: key.lo}, Algorithm: id.Algorithm}
 }
 
@@ -34,11 +34,11 @@ func (t *Table) Quotas(now Instant, partition int) ([]WindowCount, error) {
 	}
 
 	var counts []WindowCount
-	for i := range s.slots.len() {
-		if !s.slots.full(i) {
+	for i := range s.cells.len() {
+		if !s.cells.full(i) {
 			continue
 		}
-		e := s.slots.at(i)
+		e := s.cells.at(i)
 		if e.algorithm() != Quota || t.partitions.of(e.id.lo) != uint(partition) {
 			continue
 		}

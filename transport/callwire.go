@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter/keyspace"
 )
 
-// A frameCalls holds the sender's digest (uint64) and then one entry per call: its slot
+// A frameCalls holds the sender's digest (uint64) and then one entry per call: its index
 // (uvarint), the time left in microseconds (uvarint), the length of the call (uvarint) and the
 // call. The length lets the server skip a call that it cannot decode.
 
@@ -340,8 +340,8 @@ func (s *callBuffer) setGroup(group uint32) {
 }
 
 // appendEntry appends one call to a frameCalls. left must be at least a microsecond.
-func appendEntry(b []byte, slot uint32, left time.Duration, call []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(slot))
+func appendEntry(b []byte, index uint32, left time.Duration, call []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(index))
 	b = binary.AppendUvarint(b, uint64(left/time.Microsecond))
 	b = binary.AppendUvarint(b, uint64(len(call)))
 	return append(b, call...)
@@ -349,9 +349,9 @@ func appendEntry(b []byte, slot uint32, left time.Duration, call []byte) []byte 
 
 // entry is one call of a frameCalls, not yet decoded.
 type entry struct {
-	slot uint64
-	left time.Duration
-	call []byte
+	index uint64
+	left  time.Duration
+	call  []byte
 }
 
 // maxLeft caps a call's remaining time, so that sums with it cannot overflow.
@@ -359,7 +359,7 @@ const maxLeft = 24 * time.Hour
 
 // nextEntry reads the next entry of a frameCalls. d.Rest must not be empty.
 func nextEntry(d *codec.Reader) (entry, error) {
-	e := entry{slot: d.Uvarint()}
+	e := entry{index: d.Uvarint()}
 	e.left = time.Duration(min(d.Uvarint(), uint64(maxLeft/time.Microsecond))) * time.Microsecond
 	e.call = d.Take(d.Uvarint())
 	if d.Bad {

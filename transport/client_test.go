@@ -244,8 +244,8 @@ func TestSlowPeerHasBoundedMemory(t *testing.T) {
 	wg.Wait()
 	session.mu.Lock()
 	defer session.mu.Unlock()
-	if session.slots.used > 3 || session.queue.n != 0 {
-		t.Errorf("%d sent, %d queued", session.slots.used, session.queue.n)
+	if session.sent.used > 3 || session.queue.n != 0 {
+		t.Errorf("%d sent, %d queued", session.sent.used, session.queue.n)
 	}
 	if full.Load() == 0 {
 		t.Errorf("none of 50 calls was refused, %d others", other.Load())

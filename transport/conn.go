@@ -160,7 +160,7 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 		ops := c.decoded.call.Counter
 		program := c.decoded.call.Program
 		if verdict.Later != nil {
-			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results, ops, program) {
+			if c.deferReply(e.index, e.left-(s.clock.now()-arrived), verdict.Later, results, ops, program) {
 				// The deferred call keeps the memory that receives its outcome.
 				c.results = c.results[len(results):]
 				c.decoded.program = nil
@@ -178,7 +178,7 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 			}
 		}
 		packCounterResults(verdict, ops, results)
-		c.replies = appendOutcome(appendReply(c.replies, e.slot, verdict, results), verdict, program)
+		c.replies = appendOutcome(appendReply(c.replies, e.index, verdict, results), verdict, program)
 	}
 	if d.Bad {
 		return errMalformed

@@ -26,7 +26,7 @@ const maxDeferred = 8192
 
 // deferReply starts a goroutine that calls later(left) and writes the reply. It reports false,
 // and does nothing, if too many calls are waiting.
-func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result, ops []keyspace.CounterOp, program *keyspace.Program) bool {
+func (c *conn) deferReply(index uint64, left time.Duration, later Later, results []limiter.Result, ops []keyspace.CounterOp, program *keyspace.Program) bool {
 	l := &c.deferred
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,7 +37,7 @@ func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results 
 	l.waiting.Go(func() {
 		verdict := later(left)
 		packCounterResults(verdict, ops, results)
-		reply := appendOutcome(appendReply(nil, slot, verdict, results), verdict, program)
+		reply := appendOutcome(appendReply(nil, index, verdict, results), verdict, program)
 		l.mu.Lock()
 		l.unresolved--
 		l.ready = append(l.ready, reply)

@@ -23,11 +23,11 @@ func TestDoEachReportsErrorsPerCall(t *testing.T) {
 			defer close(done)
 			c.DoEach(t.Context(), began.Add(20*time.Millisecond), jobs)
 		}()
-		slots, _ := server.entries()
-		if len(slots) != 3 {
-			t.Fatalf("%d calls in the frame, want as many as the queue takes", len(slots))
+		indexes, _ := server.entries()
+		if len(indexes) != 3 {
+			t.Fatalf("%d calls in the frame, want as many as the queue takes", len(indexes))
 		}
-		server.answer(c.options.Placement.Digest(), slots[0], slots[2])
+		server.answer(c.options.Placement.Digest(), indexes[0], indexes[2])
 		<-done
 		if took := time.Since(began); took != 20*time.Millisecond || jobs[1].Err == nil {
 			t.Errorf("took %v; the call without room for its result: %v", took, jobs[1].Err)

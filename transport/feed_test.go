@@ -278,8 +278,8 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 		c, server := dialed(t, ClientOptions{Logger: out.Logger(), Peer: "server", Feed: holding()})
 		server.send(odd)
 		failed := asking(c, time.Second)
-		slots, _ := server.entries()
-		server.answer(0, slots...)
+		indexes, _ := server.entries()
+		server.answer(0, indexes...)
 		if err := <-failed; err != nil {
 			t.Errorf("the session did not survive: %v", err)
 		}

@@ -93,8 +93,8 @@ func FuzzReply(f *testing.F) {
 			if r.next(&d) != nil {
 				return
 			}
-			second := codec.Reader{Rest: appendReply(nil, r.slot, Verdict{Code: r.code, Holder: r.holder}, r.results)}
-			if again.next(&second) != nil || !second.Done() || again.slot != r.slot || again.code != r.code || again.holder != r.holder {
+			second := codec.Reader{Rest: appendReply(nil, r.index, Verdict{Code: r.code, Holder: r.holder}, r.results)}
+			if again.next(&second) != nil || !second.Done() || again.index != r.index || again.code != r.code || again.holder != r.holder {
 				t.Fatalf("%+v became %+v", r, again)
 			}
 			for i := range r.results {

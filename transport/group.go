@@ -140,7 +140,7 @@ func (s *session) await(ctx context.Context, g *callGroup, first time.Duration) 
 }
 
 // abandon fails the unfinished calls of g with err, and returns their number. A sent call keeps
-// its slot until the reply arrives, so g must not be reused.
+// its index until the reply arrives, so g must not be reused.
 func (s *session) abandon(g *callGroup, err error) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

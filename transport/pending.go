@@ -13,7 +13,7 @@ import (
 //	queued -> sent -> done        an answer, or the end of the session
 //	queued -> done                the session ended, or too late to send
 //	queued -> abandoned           the caller left; it is never sent
-//	sent   -> abandoned           the caller left; the session keeps its slot
+//	sent   -> abandoned           the caller left; the session keeps its index
 type progress uint8
 
 const (
@@ -94,35 +94,35 @@ func (q *callQueue) remove(p *pending) {
 	q.n--
 }
 
-// slotTable numbers the calls that await a reply. A slot is freed only when its reply arrives,
+// sentCalls numbers the calls that await a reply. An index is freed only when its reply arrives,
 // so a reply cannot be matched with the wrong call.
-type slotTable struct {
+type sentCalls struct {
 	calls []*pending
 	free  []uint32
 	used  int
 }
 
-// put stores p in a free slot and returns the slot's number.
-func (t *slotTable) put(p *pending) uint32 {
+// put stores p at a free index and returns that index.
+func (t *sentCalls) put(p *pending) uint32 {
 	t.used++
 	if n := len(t.free); n > 0 {
-		slot := t.free[n-1]
+		index := t.free[n-1]
 		t.free = t.free[:n-1]
-		t.calls[slot] = p
-		return slot
+		t.calls[index] = p
+		return index
 	}
 	t.calls = append(t.calls, p)
 	return uint32(len(t.calls) - 1)
 }
 
-// take frees a slot and returns its call, or nil if there is none.
-func (t *slotTable) take(slot uint64) *pending {
-	if slot >= uint64(len(t.calls)) || t.calls[slot] == nil {
+// take frees an index and returns its call, or nil if there is none.
+func (t *sentCalls) take(index uint64) *pending {
+	if index >= uint64(len(t.calls)) || t.calls[index] == nil {
 		return nil
 	}
-	p := t.calls[slot]
-	t.calls[slot] = nil
-	t.free = append(t.free, uint32(slot))
+	p := t.calls[index]
+	t.calls[index] = nil
+	t.free = append(t.free, uint32(index))
 	t.used--
 	return p
 }

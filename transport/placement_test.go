@@ -97,18 +97,18 @@ func TestClientSendsItsPlacement(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{Placement: placed(5)})
 		first := asking(c, time.Second)
-		slots, _ := peer.entries()
-		peer.answer(4, slots...)
+		indexes, _ := peer.entries()
+		peer.answer(4, indexes...)
 		state := peer.expect(frameState)
 		if n := binary.LittleEndian.Uint64(state); n != 5 {
 			t.Errorf("the state is %d", n)
 		}
 		second := asking(c, time.Second)
-		slots, _ = peer.entries()
-		peer.answer(4, slots...) // again, but within 20 ms
+		indexes, _ = peer.entries()
+		peer.answer(4, indexes...) // again, but within 20 ms
 		third := asking(c, time.Second)
-		slots, _ = peer.entries()
-		peer.answer(5, slots...)
+		indexes, _ = peer.entries()
+		peer.answer(5, indexes...)
 		if err := errors.Join(<-first, <-second, <-third); err != nil {
 			t.Error(err)
 		}
@@ -121,8 +121,8 @@ func TestPlacementThatCannotBeMerged(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{Logger: out.Logger(), Peer: "server"})
 		peer.send(appendState(nil, []byte("odd")))
 		failed := asking(c, time.Second)
-		slots, _ := peer.entries()
-		peer.answer(0, slots...)
+		indexes, _ := peer.entries()
+		peer.answer(0, indexes...)
 		if err := <-failed; err != nil {
 			t.Errorf("the session did not survive: %v", err)
 		}

@@ -9,12 +9,12 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A frameReplies holds the sender's digest (uint64) and then, for each reply, the call's slot
+// A frameReplies holds the sender's digest (uint64) and then, for each reply, the call's index
 // (uvarint) and the code (uint8). CodeOK is followed by the number of results (uint8) and the
 // results, and CodeElsewhere by the length (uint8) and bytes of the holder's ID.
 
-func appendReply(b []byte, slot uint64, v Verdict, results []limiter.Result) []byte {
-	b = binary.AppendUvarint(b, slot)
+func appendReply(b []byte, index uint64, v Verdict, results []limiter.Result) []byte {
+	b = binary.AppendUvarint(b, index)
 	b = append(b, byte(v.Code))
 	switch v.Code {
 	case CodeOK:
@@ -32,7 +32,7 @@ func appendReply(b []byte, slot uint64, v Verdict, results []limiter.Result) []b
 
 // reply is a decoded reply. It is reused for the next.
 type reply struct {
-	slot    uint64
+	index   uint64
 	code    Code
 	holder  string
 	results []limiter.Result
@@ -41,7 +41,7 @@ type reply struct {
 
 // next decodes the next reply into r. d.Rest must not be empty.
 func (r *reply) next(d *codec.Reader) error {
-	r.slot = d.Uvarint()
+	r.index = d.Uvarint()
 	r.code = Code(d.Uint8())
 	r.holder = ""
 	r.results = nil

@@ -59,7 +59,7 @@ func encoded(t *testing.T, c *limiter.Call) []byte {
 	return b
 }
 
-// codes returns the codes of the next replies, by slot.
+// codes returns the codes of the next replies, by index.
 func (s *script) codes() map[uint64]Code {
 	s.t.Helper()
 	d := codec.Reader{Rest: s.expect(frameReplies)}
@@ -70,7 +70,7 @@ func (s *script) codes() map[uint64]Code {
 		if err := r.next(&d); err != nil {
 			s.t.Fatal(err)
 		}
-		codes[r.slot] = r.code
+		codes[r.index] = r.code
 	}
 	return codes
 }

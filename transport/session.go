@@ -34,7 +34,7 @@ type session struct {
 	mu            sync.Mutex
 	health        health
 	queue         callQueue
-	slots         slotTable
+	sent          sentCalls
 	messages      messageQueue
 	oneWay        []oneWayMessage
 	pings         pingLog
@@ -132,8 +132,8 @@ func (s *session) run() error {
 	defer s.mu.Unlock()
 	s.ended = true
 	s.failQueued()
-	for slot := range s.slots.calls {
-		if p := s.slots.take(uint64(slot)); p != nil {
+	for index := range s.sent.calls {
+		if p := s.sent.take(uint64(index)); p != nil {
 			p.finish(nil, ErrBroken)
 		}
 	}

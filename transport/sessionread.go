@@ -71,10 +71,10 @@ func (s *session) deliverReplies(d *codec.Reader, r *reply) error {
 	return nil
 }
 
-// deliverReply frees the reply's slot and finishes its call. It reads the outcome of an Execute
+// deliverReply frees the reply's index and finishes its call. It reads the outcome of an Execute
 // from d. The caller must hold the lock.
 func (s *session) deliverReply(d *codec.Reader, r *reply, now time.Duration) error {
-	p := s.slots.take(r.slot)
+	p := s.sent.take(r.index)
 	if p == nil {
 		return fmt.Errorf("%w: an answer to nothing", errMalformed)
 	}
@@ -123,7 +123,7 @@ func (s *session) handlePong(body []byte) error {
 func (s *session) recordAnswer(now, sentAt time.Duration) {
 	// Pings in flight do not count. If a round trip takes longer than their interval, there is
 	// always one, and an on-demand session would never become idle again.
-	callsWait := s.slots.used > 0 || s.messages.hasOpen()
+	callsWait := s.sent.used > 0 || s.messages.hasOpen()
 	s.health.answered(now, sentAt, callsWait)
 }
 

@@ -58,7 +58,7 @@ func (s *session) nextFrames(buf []byte) (frames []byte, wait time.Duration, err
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
 	switch {
-	case s.leaving && s.slots.used == 0 && !s.messages.hasOpen():
+	case s.leaving && s.sent.used == 0 && !s.messages.hasOpen():
 		return nil, 0, errLeaving
 	case s.health.shouldRedial(now):
 		return nil, 0, errSilent
@@ -107,7 +107,7 @@ func (s *session) appendBatch(buf []byte, digest uint64, now time.Duration) []by
 	start := len(buf)
 	for n := 0; n < maxCallsPerFrame; {
 		p := s.queue.first
-		if p == nil || s.slots.used >= s.client.options.Window || len(buf)-start >= frameBytes {
+		if p == nil || s.sent.used >= s.client.options.Window || len(buf)-start >= frameBytes {
 			break
 		}
 		s.queue.remove(p)
@@ -122,7 +122,7 @@ func (s *session) appendBatch(buf []byte, digest uint64, now time.Duration) []by
 		}
 		p.progress = sent
 		p.sentAt = now
-		buf = appendEntry(buf, s.slots.put(p), left, p.call)
+		buf = appendEntry(buf, s.sent.put(p), left, p.call)
 		n++
 	}
 	if len(buf) > start {

@@ -108,20 +108,20 @@ func TestCallQueue(t *testing.T) {
 	}
 }
 
-func TestSlotTable(t *testing.T) {
+func TestSentCalls(t *testing.T) {
 	t.Parallel()
-	var table slotTable
+	var table sentCalls
 	a := &pending{}
 	b := &pending{}
 	c := &pending{}
 	if table.put(a) != 0 || table.put(b) != 1 || table.used != 2 {
-		t.Fatal("slots are not handed out in order")
+		t.Fatal("indexes are not handed out in order")
 	}
 	if table.take(0) != a || table.take(0) != nil || table.take(7) != nil {
-		t.Error("a slot gives its call once")
+		t.Error("an index gives its call once")
 	}
 	if table.put(c) != 0 || table.take(1) != b || table.take(0) != c || table.used != 0 {
-		t.Error("a free slot is used again")
+		t.Error("a free index is used again")
 	}
 }
 

@@ -71,8 +71,8 @@ func (s *script) expect(want kind) []byte {
 	return body
 }
 
-// entries returns the slots and times left of the next batch.
-func (s *script) entries() (slots []uint64, left []time.Duration) {
+// entries returns the indexes and times left of the next batch.
+func (s *script) entries() (indexes []uint64, left []time.Duration) {
 	s.t.Helper()
 	d := codec.Reader{Rest: s.expect(frameCalls)}
 	d.Uint64()
@@ -81,19 +81,19 @@ func (s *script) entries() (slots []uint64, left []time.Duration) {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		slots = append(slots, e.slot)
+		indexes = append(indexes, e.index)
 		left = append(left, e.left)
 	}
-	return slots, left
+	return indexes, left
 }
 
-// answer admits the calls in slots.
-func (s *script) answer(digest uint64, slots ...uint64) {
+// answer admits the calls in indexes.
+func (s *script) answer(digest uint64, indexes ...uint64) {
 	s.t.Helper()
 	b := openFrame(nil, frameReplies)
 	b = binary.LittleEndian.AppendUint64(b, digest)
-	for _, slot := range slots {
-		b = appendReply(b, slot, Verdict{}, make([]limiter.Result, 1))
+	for _, index := range indexes {
+		b = appendReply(b, index, Verdict{}, make([]limiter.Result, 1))
 	}
 	s.send(closeFrame(b, 0))
 }
@@ -173,8 +173,8 @@ func TestAnswersAreHeartbeats(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{})
 		for range 100 {
 			failed := asking(c, time.Hour)
-			slots, _ := peer.entries() // and no ping between
-			peer.answer(0, slots...)
+			indexes, _ := peer.entries() // and no ping between
+			peer.answer(0, indexes...)
 			if err := <-failed; err != nil || !c.Reachable() {
 				t.Fatalf("%v, reachable %v", err, c.Reachable())
 			}
@@ -191,10 +191,10 @@ func TestOnDemandIsQuietWhenIdle(t *testing.T) {
 			t.Fatal("an idle session does not count")
 		}
 		failed := asking(c, 200*time.Millisecond)
-		slots, _ := peer.entries() // the first thing that was sent in an hour
-		peer.pong()                // pings while the answer is due
+		indexes, _ := peer.entries() // the first thing that was sent in an hour
+		peer.pong()                  // pings while the answer is due
 		peer.pong()
-		peer.answer(0, slots...)
+		peer.answer(0, indexes...)
 		if err := <-failed; err != nil {
 			t.Fatal(err)
 		}
@@ -209,9 +209,9 @@ func TestOnDemandBecomesIdleAfterSlowAnswers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{OnDemand: true})
 		failed := asking(c, time.Second)
-		slots, _ := peer.entries()
+		indexes, _ := peer.entries()
 		peer.expect(framePing) // its answer takes longer than the interval between pings
-		peer.answer(0, slots...)
+		peer.answer(0, indexes...)
 		if err := <-failed; err != nil {
 			t.Fatal(err)
 		}
@@ -363,11 +363,11 @@ func TestTheWindowIsFilledAgain(t *testing.T) {
 		start := time.Now()
 		calls := []chan error{asking(c, time.Hour), asking(c, time.Hour), asking(c, time.Hour)}
 		for _, failed := range calls {
-			slots, _ := peer.entries()
-			if len(slots) != 1 {
-				t.Errorf("%d calls in a window of 1", len(slots))
+			indexes, _ := peer.entries()
+			if len(indexes) != 1 {
+				t.Errorf("%d calls in a window of 1", len(indexes))
 			}
-			peer.answer(0, slots...)
+			peer.answer(0, indexes...)
 			if err := <-failed; err != nil {
 				t.Error(err)
 			}
@@ -394,8 +394,8 @@ func TestTooLateToSend(t *testing.T) {
 		good.group.deadline = now + time.Second
 		s.queue.push(late)
 		s.queue.push(good)
-		if frame := s.appendBatch(nil, 0, now); len(frame) == 0 || s.slots.used != 1 || good.progress != sent {
-			t.Errorf("a frame of %d bytes, %d sent", len(frame), s.slots.used)
+		if frame := s.appendBatch(nil, 0, now); len(frame) == 0 || s.sent.used != 1 || good.progress != sent {
+			t.Errorf("a frame of %d bytes, %d sent", len(frame), s.sent.used)
 		}
 		if late.progress != done || !errors.Is(late.err, ErrDeadline) {
 			t.Errorf("the late call: progress %d, %v", late.progress, late.err)
@@ -436,14 +436,14 @@ func TestAnswersAfterTheDeadlineAreDropped(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{})
 		failed := asking(c, 20*time.Millisecond)
-		slots, _ := peer.entries()
+		indexes, _ := peer.entries()
 		if err := <-failed; !errors.Is(err, ErrDeadline) {
 			t.Fatalf("got %v", err)
 		}
-		peer.answer(0, slots...)
+		peer.answer(0, indexes...)
 		again := asking(c, 20*time.Millisecond)
-		slots, _ = peer.entries()
-		peer.answer(0, slots...)
+		indexes, _ = peer.entries()
+		peer.answer(0, indexes...)
 		if err := <-again; err != nil {
 			t.Error(err)
 		}
@@ -481,9 +481,9 @@ func TestTooFewResultsBreakTheSession(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{})
 		failed := asking(c, time.Second)
-		slots, _ := peer.entries()
+		indexes, _ := peer.entries()
 		b := append(openFrame(nil, frameReplies), make([]byte, 8)...)
-		peer.send(closeFrame(appendReply(b, slots[0], Verdict{}, nil), 0))
+		peer.send(closeFrame(appendReply(b, indexes[0], Verdict{}, nil), 0))
 		if err := <-failed; !errors.Is(err, ErrBroken) {
 			t.Errorf("got %v", err)
 		}
@@ -498,13 +498,13 @@ func TestGoodbyeStopsSending(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{})
 		inFlight := asking(c, time.Hour)
-		slots, _ := peer.entries()
+		indexes, _ := peer.entries()
 		peer.send(closeFrame(openFrame(nil, frameBye), 0))
 		synctest.Wait()
 		if _, err := ask(c, time.Hour, call(1, 1)); c.Reachable() || !errors.Is(err, ErrDown) {
 			t.Errorf("after the goodbye: reachable %v, %v", c.Reachable(), err)
 		}
-		peer.answer(0, slots...)
+		peer.answer(0, indexes...)
 		if err := <-inFlight; err != nil {
 			t.Errorf("the call in flight: %v", err)
 		}

@@ -310,8 +310,8 @@ func TestRepliesSurviveTheWire(t *testing.T) {
 		if err := r.next(&d); err != nil {
 			t.Fatal(err)
 		}
-		if r.code != code || r.slot != uint64(code) {
-			t.Errorf("got %v for slot %d, want %v", r.code, r.slot, code)
+		if r.code != code || r.index != uint64(code) {
+			t.Errorf("got %v for index %d, want %v", r.code, r.index, code)
 		}
 		if code == CodeOK && !reflect.DeepEqual(r.results, results) {
 			t.Errorf("got %+v, want %+v", r.results, results)

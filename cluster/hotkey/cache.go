@@ -8,9 +8,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// numSlots is the capacity of a Cache. A key's fingerprint, which clients cannot predict, selects
-// its slot. A key whose slot is occupied is not cached.
-const numSlots = 1 << 14
+// numCells is the capacity of a Cache. A key's fingerprint, which clients cannot predict, selects
+// its cell. A key whose cell is occupied is not cached.
+const numCells = 1 << 14
 
 // Options configure a [Cache]. The zero value enables loans and cached denials.
 type Options struct {
@@ -26,7 +26,7 @@ type Options struct {
 // allocates nothing for keys that are neither denied nor checked often.
 type Cache struct {
 	options  Options
-	keys     [numSlots]atomic.Pointer[key]
+	keys     [numCells]atomic.Pointer[key]
 	detector detector
 	// lastReset is when the latest reset through this node finished. Denials of calls sent before
 	// then may be stale, and are not cached.
@@ -36,7 +36,7 @@ type Cache struct {
 // key is the cached state of one subject.
 type key struct {
 	subject limiter.Subject
-	// keepUntil is the time before which no other key may take the slot.
+	// keepUntil is the time before which no other key may take the cell.
 	keepUntil atomic.Int64
 	// contestedUntil and restrictedUntil are set only on the key's owner; see contestedFor and
 	// restrictFor.
@@ -173,24 +173,24 @@ func (c *Cache) stopSpending(subject limiter.Subject, now int64) {
 }
 
 func (c *Cache) find(subject limiter.Subject) *key {
-	if k := c.keys[subject.Hi%numSlots].Load(); k != nil && k.subject == subject {
+	if k := c.keys[subject.Hi%numCells].Load(); k != nil && k.subject == subject {
 		return k
 	}
 	return nil
 }
 
 // findOrAdd returns the state of subject, adding it if necessary. It returns nil if another key
-// still needs the slot.
+// still needs the cell.
 func (c *Cache) findOrAdd(subject limiter.Subject, now int64) *key {
-	slot := &c.keys[subject.Hi%numSlots]
-	occupant := slot.Load()
+	cell := &c.keys[subject.Hi%numCells]
+	occupant := cell.Load()
 	if occupant == nil || (occupant.subject != subject && occupant.keepUntil.Load() <= now) {
 		k := &key{subject: subject}
 		k.keep(now + int64(limiter.LoanLife))
-		slot.CompareAndSwap(occupant, k)
+		cell.CompareAndSwap(occupant, k)
 	}
 	return c.find(subject)
 }
 
-// keep reserves the key's slot until at least the given time.
+// keep reserves the key's cell until at least the given time.
 func (k *key) keep(until int64) { k.keepUntil.Store(max(until, k.keepUntil.Load())) }

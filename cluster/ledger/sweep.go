@@ -165,7 +165,7 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 }
 
 // isSparse reports whether a new map for the entries would save enough memory. Deleted entries can keep
-// their slots, so even a map of constant length doubles in size if its entries keep changing.
+// their cells, so even a map of constant length doubles in size if its entries keep changing.
 func (b *storedBook) isSparse() bool {
 	const smallMap = 8
 	return b.inserted > smallMap && b.entries.len() < b.inserted/2

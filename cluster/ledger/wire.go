@@ -76,7 +76,7 @@ func ReadBook(encoded []byte) (b *Book, ok bool) {
 		b.version.ancestors = append(b.version.ancestors, readPosition(r))
 	}
 	n := readUpTo(r, len(r.Rest)/minEntryBytes)
-	b.entries.slots = make(map[slotKey]slot, n)
+	b.entries.cells = make(map[cellKey]cell, n)
 	for range n {
 		e := readEntry(r)
 		b.put(e.Key, e.Value)

@@ -29,8 +29,8 @@ type netTransport struct {
 	log     *slog.Logger
 	refused *throttle
 
-	// slots holds one token for each stream that is open.
-	slots   chan struct{}
+	// permits holds one token for each stream that is open.
+	permits chan struct{}
 	streams chan net.Conn
 	// ending is closed before the listeners are, and ended after them.
 	ending, ended chan struct{}
@@ -45,7 +45,7 @@ func newNetTransport(ctx context.Context, log *slog.Logger, nt *memberlist.NetTr
 		ctx:          ctx,
 		log:          log,
 		refused:      newThrottle(),
-		slots:        make(chan struct{}, maxStreams),
+		permits:      make(chan struct{}, maxStreams),
 		streams:      make(chan net.Conn),
 		ending:       make(chan struct{}),
 		ended:        make(chan struct{}),
@@ -74,7 +74,7 @@ func (t *netTransport) accept() {
 // shutting down.
 func (t *netTransport) admit(conn net.Conn) {
 	select {
-	case t.slots <- struct{}{}:
+	case t.permits <- struct{}{}:
 	default:
 		if t.refused.allow("") {
 			t.log.Warn("refused a gossip connection: too many are open", "from", conn.RemoteAddr(), "open", maxStreams)
@@ -82,7 +82,7 @@ func (t *netTransport) admit(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
-	s := &gossipStream{Conn: conn, release: func() { <-t.slots }}
+	s := &gossipStream{Conn: conn, release: func() { <-t.permits }}
 	select {
 	case t.streams <- s:
 	case <-t.ending:

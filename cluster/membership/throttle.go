@@ -8,12 +8,12 @@ import (
 	"github.com/murmurate/murmurate/internal/base/logsample"
 )
 
-// maxThrottled is the number of slots in a throttle.
+// maxThrottled is the number of cells in a throttle.
 const maxThrottled = 4096
 
 // throttle allows one log line per minute for each key. Keys contain addresses that anyone
 // can choose, and a Sampler remembers every key, so they are hashed into a fixed number of
-// slots. Keys that collide share one line per minute.
+// cells. Keys that collide share one line per minute.
 type throttle struct{ lines logsample.Sampler[uint64] }
 
 func newThrottle() *throttle {

@@ -37,7 +37,7 @@ type ConnLimiter struct {
 	dropped atomic.Uint64 // connections closed because of the cap
 
 	mu       sync.Mutex
-	slots    *evictionSet[*ConnSlot]
+	permits  *evictionSet[*ConnPermit]
 	warnings logsample.Sampler[struct{}]
 }
 
@@ -49,7 +49,7 @@ func NewConnLimiter(limit int, log *slog.Logger) *ConnLimiter {
 }
 
 func newLimiter(limit int, warn func()) *ConnLimiter {
-	return &ConnLimiter{limit: limit, warn: warn, closed: make(chan struct{}, 1), slots: newEvictionSet[*ConnSlot](closeCandidates)}
+	return &ConnLimiter{limit: limit, warn: warn, closed: make(chan struct{}, 1), permits: newEvictionSet[*ConnPermit](closeCandidates)}
 }
 
 // Handler returns next, but asks clients to reconnect while others wait for room.
@@ -62,8 +62,8 @@ func (l *ConnLimiter) Handler(next http.Handler) http.Handler {
 	})
 }
 
-// ConnSlot is the place of one connection under the cap. Its methods are safe for concurrent use.
-type ConnSlot struct {
+// ConnPermit is the place of one connection under the cap. Its methods are safe for concurrent use.
+type ConnPermit struct {
 	evictionEntry // idle from the end of its grace period
 
 	limiter *ConnLimiter
@@ -72,59 +72,59 @@ type ConnSlot struct {
 
 // Add waits until there is room for socket, which the Limiter may later close to make room for
 // another. It must not be a TLS connection, because closing one can block.
-func (l *ConnLimiter) Add(socket net.Conn) *ConnSlot {
+func (l *ConnLimiter) Add(socket net.Conn) *ConnPermit {
 	for {
-		slot, graceLeft := l.tryAdd(socket, idleGrace)
-		if slot != nil {
-			return slot
+		permit, graceLeft := l.tryAdd(socket, idleGrace)
+		if permit != nil {
+			return permit
 		}
 		l.wait(min(graceLeft, idleGrace)) // an active connection may become idle meanwhile
 	}
 }
 
-// tryAdd gives socket a slot that is protected for grace. At the cap, it closes the connection whose
+// tryAdd gives socket a permit that is protected for grace. At the cap, it closes the connection whose
 // grace period ended first. If none has ended, it returns nil and the time until one does.
-func (l *ConnLimiter) tryAdd(socket net.Conn, grace time.Duration) (slot *ConnSlot, graceLeft time.Duration) {
+func (l *ConnLimiter) tryAdd(socket net.Conn, grace time.Duration) (permit *ConnPermit, graceLeft time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.slots.Len() >= l.limit {
+	if l.permits.Len() >= l.limit {
 		if _, due := l.warnings.Due(struct{}{}, time.Now()); due {
 			l.warn()
 		}
-		victim, idle := l.slots.Victim(byIdleTime)
+		victim, idle := l.permits.Victim(byIdleTime)
 		if idle < 0 {
 			return nil, time.Duration(-idle)
 		}
-		l.slots.Remove(victim)
+		l.permits.Remove(victim)
 		l.dropped.Add(1)
 		_ = victim.socket.Close()
 	}
-	slot = &ConnSlot{limiter: l, socket: socket}
-	slot.protect(time.Now(), grace)
-	l.slots.Add(slot)
-	return slot, 0
+	permit = &ConnPermit{limiter: l, socket: socket}
+	permit.protect(time.Now(), grace)
+	l.permits.Add(permit)
+	return permit, 0
 }
 
-func byIdleTime(_ *ConnSlot, idle time.Duration) (rank float64, candidate bool) {
+func byIdleTime(_ *ConnPermit, idle time.Duration) (rank float64, candidate bool) {
 	return float64(idle), true
 }
 
 // Active notes that the head of a request has arrived.
-func (s *ConnSlot) Active(now time.Time) { s.protect(now, activeGrace) }
+func (s *ConnPermit) Active(now time.Time) { s.protect(now, activeGrace) }
 
 // Idle notes that the connection waits for a request.
-func (s *ConnSlot) Idle(now time.Time) { s.protect(now, idleGrace) }
+func (s *ConnPermit) Idle(now time.Time) { s.protect(now, idleGrace) }
 
-func (s *ConnSlot) protect(now time.Time, grace time.Duration) {
-	s.limiter.slots.Touch(&s.evictionEntry, now.Add(grace))
+func (s *ConnPermit) protect(now time.Time, grace time.Duration) {
+	s.limiter.permits.Touch(&s.evictionEntry, now.Add(grace))
 }
 
-// Release frees the slot of a connection that has closed.
-func (s *ConnSlot) Release() {
+// Release frees the permit of a connection that has closed.
+func (s *ConnPermit) Release() {
 	l := s.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.slots.Remove(s)
+	l.permits.Remove(s)
 	select {
 	case l.closed <- struct{}{}:
 	default:

@@ -32,9 +32,9 @@ func (l *Listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := socket.New(accepted.(*net.TCPConn))
-		slot, _ := l.limiter.tryAdd(c, activeGrace)
-		if slot != nil {
-			return &conn{Conn: c, slot: slot}, nil
+		permit, _ := l.limiter.tryAdd(c, activeGrace)
+		if permit != nil {
+			return &conn{Conn: c, permit: permit}, nil
 		}
 		l.limiter.dropped.Add(1)
 		_ = c.Close()
@@ -45,22 +45,22 @@ func (l *Listener) Accept() (net.Conn, error) {
 func (l *Listener) Stats() (open int, dropped uint64) {
 	l.limiter.mu.Lock()
 	defer l.limiter.mu.Unlock()
-	return l.limiter.slots.Len(), l.limiter.dropped.Load()
+	return l.limiter.permits.Len(), l.limiter.dropped.Load()
 }
 
 // conn notes writes rather than reads, so that a client cannot hold its place by trickling in
 // a request that never ends.
 type conn struct {
 	socket.Conn
-	slot *ConnSlot
+	permit *ConnPermit
 }
 
 func (c *conn) Write(p []byte) (int, error) {
-	c.slot.protect(c.slot.limiter.slots.Now(), activeGrace)
+	c.permit.protect(c.permit.limiter.permits.Now(), activeGrace)
 	return c.Conn.Write(p)
 }
 
 func (c *conn) Close() error {
-	c.slot.Release()
+	c.permit.Release()
 	return c.Conn.Close()
 }

@@ -42,12 +42,12 @@ func TestListenerReplacesOnlyIdleConnections(t *testing.T) {
 	idle := <-accepted
 	_ = dial()
 	busy := <-accepted
-	idle.slot.Active(time.Now().Add(time.Hour))
-	busy.slot.Active(time.Now().Add(time.Hour))
+	idle.permit.Active(time.Now().Add(time.Hour))
+	busy.permit.Active(time.Now().Add(time.Hour))
 	expectClosed("surplus", dial())
 
-	idle.slot.Active(time.Now().Add(-time.Minute))
-	busy.slot.Active(time.Now().Add(-time.Hour))
+	idle.permit.Active(time.Now().Add(-time.Minute))
+	busy.permit.Active(time.Now().Add(-time.Hour))
 	busy.Write([]byte("reply"))
 	_ = dial()
 	next := <-accepted

@@ -37,7 +37,7 @@ type conn struct {
 	stream net.Conn // socket, or TLS on top of it
 	tls    *tls.ConnectionState
 	http2  bool
-	slot   *budget.ConnSlot
+	permit *budget.ConnPermit
 	memory memory
 	idle   atomic.Bool // waiting for another request; whoever clears it decides what follows
 
@@ -129,7 +129,7 @@ func (c *conn) serveRequest(start time.Time) bool {
 		hot = admit(&r.Request)
 	}
 	if hot {
-		c.slot.Active(start)
+		c.permit.Active(start)
 	}
 	if hot && !chunked && c.awaitBody(size, start) {
 		return c.serveFast(c.in.bytes()[headSize:size], size)
@@ -215,7 +215,7 @@ func (c *conn) awaitRequest() bool {
 		}
 		now := time.Now()
 		c.renewDeadlines(now)
-		c.slot.Idle(now)
+		c.permit.Idle(now)
 		c.memory.connection.Served(now)
 		c.idle.Store(true)
 		if c.server.closing.Load() || c.in.fillTo(minRequest) != nil || !c.idle.Swap(false) {

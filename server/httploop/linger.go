@@ -34,7 +34,7 @@ func (c *conn) dropRequest() {
 // (RFC 9112, section 9.6).
 func (c *conn) linger() {
 	now := time.Now()
-	c.slot.Idle(now)
+	c.permit.Idle(now)
 	_ = c.closeWrite()
 	c.setReadDeadline(now.Add(lingerTime))
 	c.idle.Store(true)

@@ -173,9 +173,9 @@ func lentConnState(lent net.Conn, state http.ConnState) {
 func (c *conn) setLentState(state http.ConnState) {
 	switch state {
 	case http.StateActive:
-		c.slot.Active(time.Now())
+		c.permit.Active(time.Now())
 	case http.StateIdle:
-		c.slot.Idle(time.Now())
+		c.permit.Idle(time.Now())
 	case http.StateClosed, http.StateHijacked:
 		c.resume <- struct{}{}
 	case http.StateNew:

@@ -98,13 +98,13 @@ func (s *Server) Serve() error {
 // start waits until there is room for a connection, and serves it in a new goroutine.
 func (s *Server) start(accepted net.Conn) {
 	accepted = socket.Wrap(accepted)
-	c := &conn{server: s, socket: accepted, stream: accepted, slot: s.opts.Limiter.Add(accepted)}
+	c := &conn{server: s, socket: accepted, stream: accepted, permit: s.opts.Limiter.Add(accepted)}
 	c.memory.init(s.ctx, s.opts.Budget, accepted, s.opts.TLS != nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Load() {
 		_ = accepted.Close()
-		c.slot.Release()
+		c.permit.Release()
 		c.memory.release()
 		return
 	}
@@ -116,7 +116,7 @@ func (s *Server) start(accepted net.Conn) {
 }
 
 func (s *Server) remove(c *conn) {
-	c.slot.Release()
+	c.permit.Release()
 	c.memory.release()
 	s.mu.Lock()
 	defer s.mu.Unlock()

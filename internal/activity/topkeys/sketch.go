@@ -31,20 +31,20 @@ type bucket struct {
 	mu sync.Mutex
 	// floor is the count of the key that was evicted last. No absent key has had more.
 	floor uint32
-	// lowest has a bit for each slot that is known to have the lowest count.
+	// lowest has a bit for each cell that is known to have the lowest count.
 	lowest uint16
 	tags   [ways]byte   // a byte of each fingerprint
-	counts [ways]uint32 // upper bounds; 0 marks a free slot
-	slots  [ways]slot
-	texts  [ways]slotText
+	counts [ways]uint32 // upper bounds; 0 marks a free cell
+	cells  [ways]cell
+	texts  [ways]cellText
 }
 
-// slot is what every check of a key writes. It is kept small, because it is seldom in the CPU cache.
-type slot struct {
+// cell is what every check of a key writes. It is kept small, because it is seldom in the CPU cache.
+type cell struct {
 	fingerprint limiter.Subject
 	policy      string
 	shadow      bool
-	// hasText is set unless the slotText with the same index is empty.
+	// hasText is set unless the cellText with the same index is empty.
 	hasText bool
 	// inherited is the part of the count that the key took over from the one it evicted.
 	inherited uint32
@@ -52,12 +52,12 @@ type slot struct {
 	first, last uint32
 }
 
-func (s *slot) id() identity {
+func (s *cell) id() identity {
 	return identity{Fingerprint: s.fingerprint, Policy: s.policy, Shadow: s.shadow}
 }
 
-// slotText is the rest of a slot, which only denials, inline limits and revealed keys need.
-type slotText struct {
+// cellText is the rest of a cell, which only denials, inline limits and revealed keys need.
+type cellText struct {
 	// text is the inline name, of nameBytes, and then the key if it is revealed. Its memory is
 	// reused, so a flood of new keys allocates nothing.
 	nameBytes uint8
@@ -77,15 +77,15 @@ func (s *sketch) add(id *identity, c *Check, now int64, reveal *atomic.Bool) {
 		i = b.victim()
 		b.floor = b.counts[i]
 		b.tags[i] = tag
-		b.resetSlot(i, id, c.InlineName, now)
+		b.resetCell(i, id, c.InlineName, now)
 	}
 	b.counts[i]++
 	b.lowest &^= 1 << i
-	slot := &b.slots[i]
-	slot.last = uint32(now)
+	cell := &b.cells[i]
+	cell.last = uint32(now)
 
-	if revealed := reveal.Load(); revealed || slot.hasText || c.Limit != "" {
-		slot.hasText = true
+	if revealed := reveal.Load(); revealed || cell.hasText || c.Limit != "" {
+		cell.hasText = true
 		t := &b.texts[i]
 		t.limit = c.Limit
 		if revealed && len(t.text) == int(t.nameBytes) {
@@ -95,14 +95,14 @@ func (s *sketch) add(id *identity, c *Check, now int64, reveal *atomic.Bool) {
 	b.mu.Unlock()
 }
 
-// find returns the slot of id, or -1. It compares eight tags at once, as a Swiss table does:
+// find returns the cell of id, or -1. It compares eight tags at once, as a Swiss table does:
 // matches has the top bit of every byte that is equal, and rarely of another.
 func (b *bucket) find(tag byte, id *identity) int {
 	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	for first := 0; first < ways; first += 8 {
 		diff := binary.LittleEndian.Uint64(b.tags[first:]) ^ ones*uint64(tag)
 		for matches := (diff - ones) &^ diff & tops; matches != 0; matches &= matches - 1 {
-			if i := first + bits.TrailingZeros64(matches)/8; b.slots[i].id() == *id {
+			if i := first + bits.TrailingZeros64(matches)/8; b.cells[i].id() == *id {
 				return i
 			}
 		}
@@ -110,7 +110,7 @@ func (b *bucket) find(tag byte, id *identity) int {
 	return -1
 }
 
-// victim returns a slot with the lowest count. Light keys tie, so one scan serves many calls.
+// victim returns a cell with the lowest count. Light keys tie, so one scan serves many calls.
 func (b *bucket) victim() int {
 	if b.lowest == 0 {
 		least := slices.Min(b.counts[:])
@@ -123,9 +123,9 @@ func (b *bucket) victim() int {
 	return bits.TrailingZeros16(b.lowest)
 }
 
-// resetSlot gives slot i to a new key.
-func (b *bucket) resetSlot(i int, id *identity, inlineName string, now int64) {
-	s := &b.slots[i]
+// resetCell gives cell i to a new key.
+func (b *bucket) resetCell(i int, id *identity, inlineName string, now int64) {
+	s := &b.cells[i]
 	if s.hasText || inlineName != "" {
 		t := &b.texts[i]
 		t.text = append(t.text[:0], inlineName...)
@@ -142,7 +142,7 @@ func (b *bucket) resetSlot(i int, id *identity, inlineName string, now int64) {
 }
 
 // setKey copies key, cut at the start of a character if it is too long.
-func (s *slotText) setKey(key string) {
+func (s *cellText) setKey(key string) {
 	s.truncated = len(key) > MaxKeyBytes
 	if s.truncated {
 		end := MaxKeyBytes
@@ -165,8 +165,8 @@ func (s *sketch) summarize(reset bool) *summary {
 			b.floor = 0
 			b.lowest = 0
 			b.counts = [ways]uint32{}
-			b.slots = [ways]slot{}
-			b.texts = [ways]slotText{}
+			b.cells = [ways]cell{}
+			b.texts = [ways]cellText{}
 		}
 		b.mu.Unlock()
 	}
@@ -192,7 +192,7 @@ func (b *bucket) appendTo(sum *summary) {
 		if count == 0 {
 			continue
 		}
-		s := &b.slots[i]
+		s := &b.cells[i]
 		t := &b.texts[i]
 		sum.Total += uint64(count) // each check adds 1 to exactly one count
 		sum.Entries = append(sum.Entries, entry{
@@ -209,10 +209,10 @@ func (s *sketch) forgetKeys() {
 		b := &s[i]
 		b.mu.Lock()
 		for j := range b.texts {
-			slot := &b.texts[j]
-			clear(slot.text[slot.nameBytes:cap(slot.text)])
-			slot.text = slot.text[:slot.nameBytes]
-			slot.truncated = false
+			cell := &b.texts[j]
+			clear(cell.text[cell.nameBytes:cap(cell.text)])
+			cell.text = cell.text[:cell.nameBytes]
+			cell.truncated = false
 		}
 		b.mu.Unlock()
 	}

@@ -130,7 +130,7 @@ func (ix *Index) addLocked(snap *snapshot, r *Entry) *snapshot {
 	for _, name := range r.names() {
 		ix.names[name] = append(ix.names[name], r)
 		slices.SortFunc(ix.names[name], byPrecedence)
-		snap = snap.with(ix.identity, name, ix.slotOfLocked(name))
+		snap = snap.with(ix.identity, name, ix.overridesOfLocked(name))
 	}
 	return snap
 }
@@ -149,18 +149,18 @@ func (ix *Index) dropLocked(snap *snapshot, r *Entry) *snapshot {
 		if len(list) == 0 {
 			delete(ix.names, name)
 		}
-		snap = snap.with(ix.identity, name, ix.slotOfLocked(name))
+		snap = snap.with(ix.identity, name, ix.overridesOfLocked(name))
 	}
 	return snap
 }
 
-// slotOfLocked returns what checks see of the overrides of one name. It is zero if there are none.
-func (ix *Index) slotOfLocked(name overrideName) slot {
+// overridesOfLocked returns what checks see of the overrides of one name. It is zero if there are none.
+func (ix *Index) overridesOfLocked(name overrideName) namedOverrides {
 	entries := ix.names[name]
 	if len(entries) == 0 {
-		return slot{}
+		return namedOverrides{}
 	}
-	return slot{entries[0], ix.stack(entries)}
+	return namedOverrides{entries[0], ix.stack(entries)}
 }
 
 // byPrecedence puts layers first, and then the later change.

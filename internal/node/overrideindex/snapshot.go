@@ -26,11 +26,11 @@ type snapshot struct {
 type policyOverrides struct {
 	count  int
 	sizes  networkSizes
-	shards [256]map[limiter.Subject]slot
+	shards [256]map[limiter.Subject]namedOverrides
 }
 
-// slot holds the overrides of one name.
-type slot struct {
+// namedOverrides holds the overrides of one name.
+type namedOverrides struct {
 	top      *Entry                   // the one with the highest precedence
 	compiled *policy.CompiledOverride // see Index.stack
 }
@@ -99,7 +99,7 @@ func newSnapshot(identity cluster.Identity, byPolicy map[string]*policyOverrides
 
 // with returns a copy of t in which name maps to r, or is removed if r is zero. An empty snapshot
 // is nil, both as receiver and as result.
-func (t *snapshot) with(identity cluster.Identity, name overrideName, r slot) *snapshot {
+func (t *snapshot) with(identity cluster.Identity, name overrideName, r namedOverrides) *snapshot {
 	byPolicy := make(map[string]*policyOverrides)
 	if t != nil {
 		byPolicy = maps.Clone(t.byPolicy)
@@ -119,11 +119,11 @@ func (t *snapshot) with(identity cluster.Identity, name overrideName, r slot) *s
 	return newSnapshot(identity, byPolicy)
 }
 
-func (k *policyOverrides) put(s limiter.Subject, r slot) {
+func (k *policyOverrides) put(s limiter.Subject, r namedOverrides) {
 	entries := maps.Clone(k.shards[shardIndex(s)])
 	k.count -= len(entries)
 	if entries == nil {
-		entries = make(map[limiter.Subject]slot)
+		entries = make(map[limiter.Subject]namedOverrides)
 	}
 	if old := entries[s].top; old != nil {
 		k.sizes = k.sizes.add(old.value.Network, -1)
@@ -139,10 +139,10 @@ func (k *policyOverrides) put(s limiter.Subject, r slot) {
 }
 
 // find returns the overrides of a policy's key. With allowFingerprint, key may be a fingerprint.
-func (t *snapshot) find(policyName, key string, allowFingerprint bool) slot {
+func (t *snapshot) find(policyName, key string, allowFingerprint bool) namedOverrides {
 	keys := t.byPolicy[policyName]
 	if keys == nil {
-		return slot{}
+		return namedOverrides{}
 	}
 	var s limiter.Subject
 	fingerprint := false

@@ -9,8 +9,8 @@ import (
 
 func TestSizes(t *testing.T) {
 	t.Parallel()
-	if s := unsafe.Sizeof(slot{}); s != 48 {
-		t.Errorf("a slot has %d bytes", s)
+	if s := unsafe.Sizeof(cell{}); s != 48 {
+		t.Errorf("a cell has %d bytes", s)
 	}
 	if s := unsafe.Sizeof(logBlock{}); s != 64 {
 		t.Errorf("a log block has %d bytes", s)
@@ -21,13 +21,13 @@ func TestSizes(t *testing.T) {
 }
 
 // The hash table agrees with a map through growth, deletions and rebuilds, with many collisions.
-func TestSlotsAgainstMap(t *testing.T) {
+func TestCellsAgainstMap(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(5, 6))
-	var s slots
-	want := map[slotKey]int64{}
+	var s cells
+	want := map[cellKey]int64{}
 	for i := range 200_000 {
-		id := slotKey{hi: random.Uint64N(700), lo: random.Uint64N(2)}
+		id := cellKey{hi: random.Uint64N(700), lo: random.Uint64N(2)}
 		at := s.find(id, TokenBucket)
 		value, found := want[id]
 		if (at >= 0) != found || (found && bucketOf(s.at(at).state).spent != value) {
@@ -49,7 +49,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 			t.Fatalf("step %d: %d live, want %d", i, s.live, len(want))
 		}
 	}
-	if s.find(slotKey{hi: 1 << 40}, TokenBucket) >= 0 {
+	if s.find(cellKey{hi: 1 << 40}, TokenBucket) >= 0 {
 		t.Error("found what was never there")
 	}
 	for id := range want {
@@ -63,17 +63,17 @@ func TestSlotsAgainstMap(t *testing.T) {
 func TestRebuiltLoad(t *testing.T) {
 	t.Parallel()
 	for n := 1; n < 3000; n++ {
-		s := (&slots{live: int32(n - 1)}).rebuilt(1, false)
+		s := (&cells{live: int32(n - 1)}).rebuilt(1, false)
 		s.live = int32(n - 1)
 		s.filled = int32(n - 1)
 		if !s.hasRoom(1) {
 			t.Fatalf("no room for one more than %d", n-1)
 		}
 		if n > 100 && s.len()*10 > n*16 {
-			t.Fatalf("%d slots for %d counters", s.len(), n)
+			t.Fatalf("%d cells for %d counters", s.len(), n)
 		}
 		if s.sparse() && n > 8 {
-			t.Fatalf("%d slots for %d counters are sparse at once", s.len(), n)
+			t.Fatalf("%d cells for %d counters are sparse at once", s.len(), n)
 		}
 	}
 }
