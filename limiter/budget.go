@@ -63,7 +63,7 @@ func (b *budgets) room(o Origin) int64 {
 	case o == OriginRedis:
 		return b.roomForNewKeys(redisAccount)
 	}
-	return b.keptRoom(o)
+	return b.essentialRoom(o)
 }
 
 // reserveIn reserves n entries for an account, and reports whether they fit.
@@ -71,8 +71,8 @@ func (b *budgets) reserveIn(a account, n int) bool {
 	switch {
 	case b.groups == nil:
 		return b.reserve(n)
-	case a.kept:
-		return b.reserveKept(keptNeed{account: a, entries: int64(n)})
+	case a.essential:
+		return b.reserveEssential(essentialNeed{account: a, entries: int64(n)})
 	}
 	b.add(n)
 	return true

@@ -162,7 +162,7 @@ func (s *shard) countHolder(h *holder) {
 // uncountHolders subtracts holders from their accounts.
 func (s *shard) uncountHolders(holders []holder) {
 	for _, h := range holders {
-		s.count(account{origin: holderOrigin(h.inline), place: h.place, kept: true}, -1)
+		s.count(account{origin: holderOrigin(h.inline), place: h.place, essential: true}, -1)
 	}
 }
 

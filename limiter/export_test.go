@@ -43,12 +43,12 @@ func (t *Table) Audit() error {
 	for o := range t.budget.groups {
 		for place := range t.budget.groups[o].used() {
 			ordinary := account{origin: Origin(o), place: uint8(place)}
-			kept := account{origin: Origin(o), place: uint8(place), kept: true}
+			essential := account{origin: Origin(o), place: uint8(place), essential: true}
 			g := t.budget.groups.of(ordinary)
-			got := [...]int64{g.ordinary.Load(), g.cells.Load(), g.kept.Load()}
-			want := [...]int64{entries[ordinary], cells[ordinary], entries[kept]}
+			got := [...]int64{g.ordinary.Load(), g.cells.Load(), g.essential.Load()}
+			want := [...]int64{entries[ordinary], cells[ordinary], entries[essential]}
 			if got != want {
-				return fmt.Errorf("%+v counts %v ordinary entries, cells and kept entries, but has %v", ordinary, got, want)
+				return fmt.Errorf("%+v counts %v ordinary entries, cells and essential entries, but has %v", ordinary, got, want)
 			}
 		}
 	}
@@ -75,7 +75,7 @@ func (s *shard) recount(entries, cells map[account]int64) {
 	if s.holders != nil {
 		for _, holders := range s.holders.byCounter {
 			for _, h := range holders {
-				entries[account{origin: holderOrigin(h.inline), place: h.place, kept: true}]++
+				entries[account{origin: holderOrigin(h.inline), place: h.place, essential: true}]++
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // So calls do not compete for the room that one of them has freed, and a flood cannot outrun forgetting.
 
 const (
-	// ordinaryFloorDivisor divides MaxKeys to give the room that ordinary entries have however many are kept.
+	// ordinaryFloorDivisor divides MaxKeys to give the room that ordinary entries have however many are essential.
 	ordinaryFloorDivisor = 4
 
 	// sampleSize is how many counters of a group are compared. A sample spans as many shards as it needs.
@@ -47,8 +47,8 @@ type sample struct {
 
 // excess returns how many ordinary entries the table has beyond its bound. It is negative if there is room.
 func (b *budgets) excess() int64 {
-	ordinary, kept := b.groups.totals()
-	return ordinary - max(b.limit-kept, b.limit/ordinaryFloorDivisor, 1)
+	ordinary, essential := b.groups.totals()
+	return ordinary - max(b.limit-essential, b.limit/ordinaryFloorDivisor, 1)
 }
 
 // unlockAndForget unlocks a shard after a call, and makes up for the entries that it has gained.
@@ -201,7 +201,7 @@ func (t *Table) sampleLocked(now Instant, p *sample) {
 // consider adds cell i of a locked shard to p, if it is in p's account. The cell must have that account's place.
 func (p *sample) consider(s *shard, i int, partitions *partitions) {
 	e := s.cells.at(i)
-	if e.kept() || e.origin() != p.of.origin {
+	if e.essential() || e.origin() != p.of.origin {
 		return
 	}
 
@@ -253,7 +253,7 @@ func (t *Table) forgetCounter(id counterKey, p *sample) (freed int) {
 func (s *shard) forgetCell(i int) (freed int) {
 	e := s.cells.at(i)
 	if invariants.Enabled {
-		invariants.Check(!e.kept() && e.flags&pinned == 0, "shard: no kept or pinned counter is forgotten")
+		invariants.Check(!e.essential() && e.flags&pinned == 0, "shard: no essential or pinned counter is forgotten")
 	}
 
 	counter := counterKey{cellKey: e.id, algorithm: e.algorithm() &^ cooldownBit}

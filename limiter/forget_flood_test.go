@@ -70,7 +70,7 @@ var floodShapes = []floodShape{
 }
 
 // A flood of any shape denies no light user, resets nothing in another group, and resets nothing in
-// its own group too early. All that also holds after a failover. TestFloodOfKeptKeys covers concurrency limits.
+// its own group too early. All that also holds after a failover. TestFloodOfEssentialKeys covers concurrency limits.
 func TestForgettingUnderFloods(t *testing.T) {
 	for _, a := range limiter.Algorithms() {
 		if a == limiter.Concurrency {
@@ -93,21 +93,21 @@ func playFlood(c *crowd, a limiter.Algorithm, shape floodShape) {
 	abuse := api
 	abuse.Cost = floodCount
 
-	// The kept counters are in the flooded group, and have used the least.
-	kept := keptRules(apiGroup)
-	keptKeys := make([][]limiter.Subject, len(kept))
-	for i, k := range kept {
-		keptKeys[i] = c.newKeys(k.rule, 5, 1)
+	// The essential counters are in the flooded group, and have used the least.
+	essential := essentialRules(apiGroup)
+	essentialKeys := make([][]limiter.Subject, len(essential))
+	for i, k := range essential {
+		essentialKeys[i] = c.newKeys(k.rule, 5, 1)
 	}
 	logins := c.newKeys(login, 20, 1)
 	abusers := c.newKeys(abuse, 5, 1)
 
 	// Nothing touches those keys before the failover, so only replication can tell the new owner of them.
 	floodTwiceOver(c, api, shape)
-	for i, k := range kept {
+	for i, k := range essential {
 		if k.Limit.Durable { // a ledger would replicate it
-			c.expectUsed(k.rule, 1, keptKeys[i]...)
-			keptKeys[i] = nil
+			c.expectUsed(k.rule, 1, essentialKeys[i]...)
+			essentialKeys[i] = nil
 		}
 	}
 	logins = append(logins, c.newKeys(login, 20, 1)...)
@@ -120,8 +120,8 @@ func playFlood(c *crowd, a limiter.Algorithm, shape floodShape) {
 	floodTwiceOver(c, api, shape)
 
 	c.expectUsed(login, 1, logins...)
-	for i, k := range kept {
-		c.expectUsed(k.rule, 1, keptKeys[i]...)
+	for i, k := range essential {
+		c.expectUsed(k.rule, 1, essentialKeys[i]...)
 	}
 	if !shape.spends {
 		c.expectUsed(api, floodCount, abusers...)
@@ -140,7 +140,7 @@ func floodTwiceOver(c *crowd, api rule, shape floodShape) {
 
 	for c.usage(apiGroup).Forgotten < uint64(maxKeys) {
 		newcomer := c.newKeys(api, 1, 1)
-		room := c.usage(apiGroup).Entries - c.usage(apiGroup).Kept
+		room := c.usage(apiGroup).Entries - c.usage(apiGroup).Essential
 		for range room / 10 / entries {
 			shape.play(c, c.call(api, c.key()))
 		}

@@ -112,8 +112,8 @@ func TestEnvoyCountersAreForgotten(t *testing.T) {
 	}
 }
 
-// A counter from a table without labels may be conserved, so it is kept until a check describes it.
-func TestUnlabeledCountersAreKept(t *testing.T) {
+// A counter from a table without labels may be conserved, so it is essential until a check describes it.
+func TestUnlabeledCountersAreEssential(t *testing.T) {
 	for _, a := range []limiter.Algorithm{limiter.TokenBucket, limiter.SlidingLog} {
 		c := newCrowd(t, 1000, 1)
 		earlier := newCrowd(t, 1000, 2)
@@ -128,7 +128,7 @@ func TestUnlabeledCountersAreKept(t *testing.T) {
 		for _, key := range keys {
 			c.admit(c.call(login, key))
 		}
-		if got := c.usage(loginGroup); got.Entries < 100 || got.Kept > 0 || c.usage(0).Kept > 0 {
+		if got := c.usage(loginGroup); got.Entries < 100 || got.Essential > 0 || c.usage(0).Essential > 0 {
 			t.Errorf("checks did not label the counters: %+v", c.table.Groups())
 		}
 		c.must(c.table.Audit())
@@ -209,7 +209,7 @@ func TestEditCountersKeepsLabels(t *testing.T) {
 		}
 	}
 	for group, entries := range want {
-		if got := c.usage(group); got.Entries != entries || got.Kept > 0 {
+		if got := c.usage(group); got.Entries != entries || got.Essential > 0 {
 			t.Errorf("got %+v, want %d ordinary entries", got, entries)
 		}
 	}

@@ -18,16 +18,16 @@ const unknownGroup = 0
 
 // account says what an entry counts toward.
 type account struct {
-	origin Origin
-	place  uint8 // of the group, among those of the origin
-	kept   bool
+	origin    Origin
+	place     uint8 // of the group, among those of the origin
+	essential bool
 }
 
 // redisAccount has all Redis keys.
-var redisAccount = account{origin: OriginRedis, kept: true}
+var redisAccount = account{origin: OriginRedis, essential: true}
 
 // entryCounts counts entries by whether they may be forgotten.
-type entryCounts struct{ ordinary, kept atomic.Int64 }
+type entryCounts struct{ ordinary, essential atomic.Int64 }
 
 // group is the room that one policy, inline limit or Envoy rule takes.
 //
@@ -37,7 +37,7 @@ type group struct {
 	probation
 	entryCounts
 	cells     atomic.Int64  // how many of the ordinary entries are cells
-	borrowed  atomic.Int64  // how many of the kept entries came from the origin's reserve
+	borrowed  atomic.Int64  // how many of the essential entries came from the origin's reserve
 	lacked    atomic.Int64  // the entries that its last refused call needed
 	forgotten atomic.Uint64 // cells
 }
@@ -79,9 +79,9 @@ func (gs *groups) count(a account, n int) {
 	o := &gs[a.origin]
 	g := gs.of(a)
 	var entries int64
-	if a.kept {
-		o.kept.Add(int64(n))
-		entries = g.kept.Add(int64(n))
+	if a.essential {
+		o.essential.Add(int64(n))
+		entries = g.essential.Add(int64(n))
 	} else {
 		o.ordinary.Add(int64(n))
 		entries = g.ordinary.Add(int64(n))
@@ -92,13 +92,13 @@ func (gs *groups) count(a account, n int) {
 	}
 }
 
-// totals returns the table's ordinary and kept entries. Those that holds reserve are in neither.
-func (gs *groups) totals() (ordinary, kept int64) {
+// totals returns the table's ordinary and essential entries. Those that holds reserve are in neither.
+func (gs *groups) totals() (ordinary, essential int64) {
 	for o := range gs {
 		ordinary += gs[o].ordinary.Load()
-		kept += gs[o].kept.Load()
+		essential += gs[o].essential.Load()
 	}
-	return ordinary, kept
+	return ordinary, essential
 }
 
 // used returns the groups up to the last one that was ever used, by place.
@@ -151,7 +151,7 @@ func (o *originGroups) freePlaces() {
 	places := maps.Clone(*o.places.Load())
 	for id, place := range places {
 		g := &o.all[place]
-		if id != unknownGroup && g.ordinary.Load()+g.kept.Load() == 0 {
+		if id != unknownGroup && g.ordinary.Load()+g.essential.Load() == 0 {
 			delete(places, id)
 			g.id.Store(unknownGroup)
 			g.forgotten.Store(0)
@@ -168,12 +168,12 @@ type GroupUsage struct {
 	Group uint32
 	// Entries is the group's part of [Table.Len], without what holds reserve.
 	Entries int
-	// Kept is how many of Entries are never forgotten.
-	Kept int
+	// Essential is how many of Entries are never forgotten.
+	Essential int
 	// Forgotten counts the counters and cooldowns that were forgotten. It may restart at 0 while
 	// the group has no entries.
 	Forgotten uint64
-	// Full is set if the group has kept entries, and no room for a new key that needs more.
+	// Full is set if the group has essential entries, and no room for a new key that needs more.
 	Full bool
 }
 
@@ -188,16 +188,16 @@ func (t *Table) Groups() []GroupUsage {
 	var all []GroupUsage
 	for o := range gs {
 		for place := range gs[o].used() {
-			a := account{origin: Origin(o), place: uint8(place), kept: true}
+			a := account{origin: Origin(o), place: uint8(place), essential: true}
 			g := gs.of(a)
-			kept := g.kept.Load()
+			essential := g.essential.Load()
 			usage := GroupUsage{
 				Origin:    a.origin,
 				Group:     g.id.Load(),
-				Entries:   int(kept + g.ordinary.Load()),
-				Kept:      int(kept),
+				Entries:   int(essential + g.ordinary.Load()),
+				Essential: int(essential),
 				Forgotten: g.forgotten.Load(),
-				Full:      kept > 0 && t.budget.roomForNewKeys(a) < max(g.lacked.Load(), 1),
+				Full:      essential > 0 && t.budget.roomForNewKeys(a) < max(g.lacked.Load(), 1),
 			}
 			if usage.Entries > 0 || usage.Forgotten > 0 {
 				all = append(all, usage)

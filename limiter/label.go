@@ -1,7 +1,7 @@
 package limiter
 
 // label is what a table that forgets knows of a counter besides its state. Unlike an account, it
-// means the same on every node. The zero value is a counter of unknown group, which is kept.
+// means the same on every node. The zero value is a counter of unknown group, which is essential.
 type label struct {
 	group uint32 // Charge.Group
 	rank  rank
@@ -46,21 +46,21 @@ func (c *Call) plainLabel() label {
 // accountFor returns the account of a counter with the given origin and label.
 func (s *shard) accountFor(o Origin, l label) account {
 	if s.budget.groups == nil || o == OriginRedis {
-		return account{origin: o, kept: true}
+		return account{origin: o, essential: true}
 	}
-	return account{origin: o, place: s.budget.groups[o].placeOf(l.group), kept: l.rank == rankKept}
+	return account{origin: o, place: s.budget.groups[o].placeOf(l.group), essential: l.rank == rankEssential}
 }
 
 // isAccountFor reports whether a is known to be the account for o and l. It saves a replica the
 // lookup of the group for each change.
 func (s *shard) isAccountFor(a account, o Origin, l label) bool {
 	gs := s.budget.groups
-	return gs != nil && a.origin == o && a.kept == (l.rank == rankKept) && gs.of(a).id.Load() == l.group
+	return gs != nil && a.origin == o && a.essential == (l.rank == rankEssential) && gs.of(a).id.Load() == l.group
 }
 
 // accountOf returns the account of one of the shard's cells.
 func (s *shard) accountOf(e *cell) account {
-	return account{origin: e.origin(), place: s.cells.place(s.cells.indexOf(e)), kept: e.kept()}
+	return account{origin: e.origin(), place: s.cells.place(s.cells.indexOf(e)), essential: e.essential()}
 }
 
 // labelOf returns the label of one of the shard's cells.
@@ -83,7 +83,7 @@ func (s *shard) count(a account, n int) {
 	gs.count(a, n)
 	if n > 0 {
 		s.grown = min(s.grown+int32(n), maxGrown)
-	} else if a.kept {
+	} else if a.essential {
 		gs.repay(a, int64(-n))
 	}
 }
@@ -110,7 +110,7 @@ func (s *shard) countCells(a account, n int) {
 	}
 
 	s.count(a, n)
-	if !a.kept {
+	if !a.essential {
 		s.budget.groups.of(a).cells.Add(int64(n))
 	}
 	if a.place == unknownGroup && a.origin != OriginRedis {
@@ -123,8 +123,8 @@ func (s *shard) enroll(e *cell, a account, l label) {
 	e.flags = e.flags&^(originFlags|cohortFlags) | cellFlags(a.origin)
 	s.cells.setPlace(s.cells.indexOf(e), a.place)
 	s.countCells(a, 1)
-	if a.kept {
-		e.setRank(rankKept)
+	if a.essential {
+		e.setRank(rankEssential)
 		return
 	}
 
@@ -181,20 +181,20 @@ func (s *shard) blocksOf(e *cell) int {
 // mayBeMislabeled reports whether a call might know more of the counter at e than its label says.
 // It does not read the cell's group, which would cost every take a cache miss.
 func (s *shard) mayBeMislabeled(e *cell, call *Call, c *Charge) bool {
-	return s.unlabeled > 0 || (!e.kept() && call.keeps(c))
+	return s.unlabeled > 0 || (!e.essential() && call.keeps(c))
 }
 
 // correctLabel applies l, the label that call would give a new cell, to an existing one.
 //
-// A cell becomes kept whenever a call says so. It stops being kept only if its group was unknown.
+// A cell becomes essential whenever a call says so. It stops being essential only if its group was unknown.
 // Otherwise a caller could make a conserved inline limit forgettable by checking it without that option.
 func (s *shard) correctLabel(e *cell, call *Call, l label) {
-	becomesKept := l.rank == rankKept && !e.kept()
+	becomesEssential := l.rank == rankEssential && !e.essential()
 
 	// Other calls, such as a Release, do not say whether the limit is conserved.
 	isCheck := call.Op.asksAdmission() || call.Op == Update
-	learnsGroup := s.accountOf(e).place == unknownGroup && (isCheck || l.rank == rankKept)
-	if !becomesKept && !learnsGroup {
+	learnsGroup := s.accountOf(e).place == unknownGroup && (isCheck || l.rank == rankEssential)
+	if !becomesEssential && !learnsGroup {
 		return
 	}
 
@@ -218,12 +218,12 @@ func (s *shard) adoptLabel(e *cell, o Origin, l label) {
 	}
 
 	// Of two copies that were counted apart, one may have been conserved.
-	if s.loading && e.kept() && s.accountOf(e).place != unknownGroup {
-		l.rank = rankKept
+	if s.loading && e.essential() && s.accountOf(e).place != unknownGroup {
+		l.rank = rankEssential
 	}
 
 	s.relabel(e, o, l)
-	if !e.kept() {
+	if !e.essential() {
 		e.setRank(l.rank)
 	}
 }

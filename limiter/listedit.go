@@ -39,7 +39,7 @@ func (e logPushed) apply(s *shard, now Instant, id counterKey) bool {
 	}
 	to := s.cells.at(i)
 
-	// A later edit may rebuild the hash table, which must not drop this cell as expired. The logKept
+	// A later edit may rebuild the hash table, which must not drop this cell as expired. The logSummary
 	// that follows the log's edits sets the real expiry, and the label.
 	to.expires = never
 
@@ -78,16 +78,16 @@ func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 	return true
 }
 
-// logKept ends the edits of a log in a flush, with the units and the expiry that the log has at its
+// logSummary ends the edits of a log in a flush, with the units and the expiry that the log has at its
 // owner. A replica does not know the limit's period, so this is how it drops old entries: it keeps
 // only that many of the newest units, and deletes the log if there are none.
-type logKept struct {
+type logSummary struct {
 	units   int64
 	expires tick
 	label   label
 }
 
-func (e logKept) apply(s *shard, _ Instant, id counterKey) bool {
+func (e logSummary) apply(s *shard, _ Instant, id counterKey) bool {
 	i := s.cells.find(id.cellKey, SlidingLog)
 	if i < 0 {
 		return true // all of its entries have expired here

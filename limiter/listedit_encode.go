@@ -7,7 +7,7 @@ import "math"
 const (
 	kindLogPushed = iota
 	kindLogRefunded
-	kindLogKept
+	kindLogSummary
 	kindHolderAdded
 	kindHolderRemoved
 	kindChargeOpened
@@ -32,7 +32,7 @@ func appendEdits(b []byte, now Instant, edits []counterEdit) []byte {
 // labelOfEdit returns the label that an edit carries, or the zero label.
 func labelOfEdit(edit listEdit) label {
 	switch e := edit.(type) {
-	case logKept:
+	case logSummary:
 		return e.label
 	case holderAdded:
 		return label{group: e.group}
@@ -53,8 +53,8 @@ func (e logRefunded) write(w *writer, _ Algorithm) {
 	w.number(e.units)
 }
 
-func (e logKept) write(w *writer, _ Algorithm) {
-	w.byte(kindLogKept)
+func (e logSummary) write(w *writer, _ Algorithm) {
+	w.byte(kindLogSummary)
 	w.number(e.units)
 	w.number(e.expires.remaining(w.now))
 }
@@ -103,10 +103,10 @@ func (r *reader) edit(a Algorithm) listEdit {
 		}
 	case kind == kindLogRefunded && a == SlidingLog:
 		return logRefunded{receipt: r.receiptID(), units: r.number(maxSpent)}
-	case kind == kindLogKept && a == SlidingLog:
+	case kind == kindLogSummary && a == SlidingLog:
 		units := r.number(maxSpent)
 		life := r.number(math.MaxInt64)
-		return logKept{units: units, expires: tickAfter(r.now, life), label: r.marker(1).label}
+		return logSummary{units: units, expires: tickAfter(r.now, life), label: r.marker(1).label}
 	case kind == kindHolderAdded && a == Concurrency:
 		h := r.holder()
 		h.group = r.marker(1).group

@@ -56,16 +56,16 @@ func (c *changes) packEdits(snapshotOf func(lo uint64) *snapshot) {
 	}
 }
 
-// packChangedLog is packChanged for a log. It must be called after packEdits, so that its logKept
+// packChangedLog is packChanged for a log. It must be called after packEdits, so that its logSummary
 // comes after the log's other edits.
 func (s *shard) packChangedLog(now Instant, id counterKey, p *snapshot) {
 	// A log that is missing or has expired keeps no units, which deletes it in the replica.
-	kept := logKept{expires: tickAt(now.Mono)}
+	summary := logSummary{expires: tickAt(now.Mono)}
 	if at := s.cells.find(id.cellKey, SlidingLog); at >= 0 {
 		e := s.cells.at(at)
 		e.flags &^= dirty
 		if !e.expires.passed(now.Mono) {
-			kept = logKept{units: loadLog(e.state).units, expires: e.expires, label: s.labelOf(e)}
+			summary = logSummary{units: loadLog(e.state).units, expires: e.expires, label: s.labelOf(e)}
 		}
 	}
 
@@ -73,7 +73,7 @@ func (s *shard) packChangedLog(now Instant, id counterKey, p *snapshot) {
 	case s.changes.sendsWhole(id):
 		// packOthers adds the whole log.
 	case p.takesEdits:
-		p.edits = append(p.edits, counterEdit{counter: id, listEdit: kept})
+		p.edits = append(p.edits, counterEdit{counter: id, listEdit: summary})
 	default:
 		s.packLists(now, id, p)
 	}

@@ -76,7 +76,7 @@ func policyCall(i int) *limiter.Call {
 	return call
 }
 
-// In a table of 100 entries, new keys may borrow this many from their origin's reserve; see kept.go.
+// In a table of 100 entries, new keys may borrow this many from their origin's reserve; see essential.go.
 const (
 	policyBorrows = 6
 	redisBorrows  = 2

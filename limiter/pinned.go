@@ -52,7 +52,7 @@ func (s *shard) pin(now Instant, id CounterID, group uint32, c DurableCounter) *
 		at = s.insert(key, id.Algorithm, OriginPolicy, label{group: group})
 	}
 	e := s.cells.at(at)
-	if !e.kept() || s.unlabeled > 0 {
+	if !e.essential() || s.unlabeled > 0 {
 		s.relabel(e, e.origin(), label{group: group})
 	}
 

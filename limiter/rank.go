@@ -8,9 +8,9 @@ import "math/bits"
 type rank uint8
 
 const (
-	// rankKept is never forgotten. It is the zero value, because a counter of which nothing is
-	// known must be kept. All counters of a table that does not forget have it.
-	rankKept rank = 0
+	// rankEssential is never forgotten. It is the zero value, because a counter of which nothing is
+	// known must be essential. All counters of a table that does not forget have it.
+	rankEssential rank = 0
 	// rankLowest has used at most 1/2,048 of its limit. That part doubles with each rank up to rankHalf.
 	rankLowest rank = 1
 	// rankHalf has used at least half of its limit.
@@ -60,8 +60,8 @@ func (e *cell) algorithm() Algorithm { return e.kind &^ rankBits }
 
 func (e *cell) rank() rank { return rank(e.kind & rankBits >> rankShift) }
 
-// kept reports whether e is never forgotten.
-func (e *cell) kept() bool { return e.kind&rankBits == 0 }
+// essential reports whether e is never forgotten.
+func (e *cell) essential() bool { return e.kind&rankBits == 0 }
 
-// setRank sets the rank of e. Only shard.relabel may change whether a cell in use is kept.
+// setRank sets the rank of e. Only shard.relabel may change whether a cell in use is essential.
 func (e *cell) setRank(r rank) { e.kind = e.algorithm() | Algorithm(r)<<rankShift }

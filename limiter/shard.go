@@ -312,7 +312,7 @@ func (s *shard) reset(now Instant, call *Call, results []Result) {
 // updateExpiry sets the expiry and the rank of the counter at e from r. It marks the counter dirty
 // if q has charged it, or if the expiry has changed.
 func (s *shard) updateExpiry(e *cell, q *request, r *Result) {
-	if !e.kept() {
+	if !e.essential() {
 		// Most calls leave the rank as it is. Storing it anyway would delay the next read of the cell.
 		if next := rankOf(r.Remaining, q.limit.Capacity()); next != e.rank() {
 			e.setRank(next)

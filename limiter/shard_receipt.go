@@ -65,7 +65,7 @@ func (s *shard) countCharges(counter counterKey, open []openCharge) {
 		return
 	}
 
-	a := account{kept: true}
+	a := account{essential: true}
 	if at := s.cells.find(counter.cellKey, counter.algorithm); at >= 0 {
 		a = s.accountOf(s.cells.at(at))
 	} else if at := s.cells.find(counter.cellKey, counter.algorithm|cooldownBit); at >= 0 {

@@ -88,7 +88,7 @@ func (p *snapshot) checkInvariants() {
 func (e *counterEdit) checkInvariants() {
 	a := e.counter.algorithm
 	switch e.listEdit.(type) {
-	case logPushed, logRefunded, logKept:
+	case logPushed, logRefunded, logSummary:
 		invariants.Check(a == SlidingLog, "counterEdit: only a sliding log has log entries")
 	case holderAdded, holderRemoved:
 		invariants.Check(a == Concurrency, "counterEdit: only a concurrency limit has holders")

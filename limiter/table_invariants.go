@@ -40,7 +40,7 @@ func (s *shard) checkPinned(call *Call) {
 		if at := s.find(call.Subject, c); at >= 0 {
 			flags := s.cells.at(at).flags
 			invariants.Check(flags&pinned != 0, "shard: DoPinned leaves durable counters pinned")
-			invariants.Check(s.cells.at(at).kept(), "shard: a pinned counter is kept")
+			invariants.Check(s.cells.at(at).essential(), "shard: a pinned counter is essential")
 			invariants.Check(flags&dirty == 0, "shard: DoPinned leaves no durable counter dirty")
 		}
 	}

@@ -167,7 +167,7 @@ func (s *shard) labelPlain(e *cell, call *Call, value int64) {
 	case call.origin() == OriginEnvoy && (s.unlabeled > 0 || call.Conserve):
 		s.correctLabel(e, call, call.plainLabel())
 	}
-	if !e.kept() {
+	if !e.essential() {
 		e.setRank(rankOfValue(value))
 	}
 }

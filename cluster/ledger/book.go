@@ -79,7 +79,7 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	switch kind := kindOf(key); {
 	case kind.isCounter():
 		m.counters += added
-		m.keptRoom.update(old, value)
+		m.reservedRoom.update(old, value)
 		b.mayHaveSuperseded = b.mayHaveSuperseded || m.isSuperseded(key, value)
 	case kind.isCall():
 		b.calls.add(kind, old, -1)

@@ -54,11 +54,11 @@ type Machine struct {
 	// counters and calls count the entries of all books.
 	counters, calls int
 	// nextToEvict is the partition at which the next search for old calls begins.
-	nextToEvict int
-	keptRoom    keptRoom
-	sweeper     sweeper
-	history     history
-	events      eventQueue
+	nextToEvict  int
+	reservedRoom reservedRoom
+	sweeper      sweeper
+	history      history
+	events       eventQueue
 	// intents has the tickets that have an intent, each with the time at which it is due.
 	intents map[Key]int64
 	// adjustments counts the IDs of adjustments in all books.
@@ -86,7 +86,7 @@ func New(o Options) *Machine {
 		options:       o,
 		removalEpochs: make([]uint64, o.Partitions),
 		holdings:      make([]*holding, o.Partitions),
-		keptRoom:      make(keptRoom),
+		reservedRoom:  make(reservedRoom),
 		intents:       make(map[Key]int64),
 		policies:      noPolicies,
 		waiting:       make(map[int][]*Pending),

@@ -14,15 +14,15 @@ import (
 // back the old ones. So the ledger refuses a policy's new keys while the counters that keep their room
 // would fill the table twice. That many are needed if every period has different keys.
 
-// keptRoom counts the counters of all books by Scope.Policy, and then by roomKeptUntil.
-type keptRoom map[uint64]map[int64]int
+// reservedRoom counts the counters of all books by Scope.Policy, and then by roomReservedUntil.
+type reservedRoom map[uint64]map[int64]int
 
-// roomSteps are the units to which roomKeptUntil rounds.
+// roomSteps are the units to which roomReservedUntil rounds.
 var roomSteps = [...]time.Duration{24 * time.Hour, 6 * time.Hour, time.Hour, 10 * time.Minute, time.Minute, 10 * time.Second, time.Second}
 
-// roomKeptUntil returns the end of the period after a counter's own. It rounds up by at most a sixteenth
-// of that period, so that keptRoom stays small if each key has its own periods.
-func roomKeptUntil(counter Value) int64 {
+// roomReservedUntil returns the end of the period after a counter's own. It rounds up by at most a sixteenth
+// of that period, so that reservedRoom stays small if each key has its own periods.
+func roomReservedUntil(counter Value) int64 {
 	info, found := periodInfoOf(counter)
 	if !found || counter.End == never {
 		return never // the book deletes a counter without periodInfo when its following period is over
@@ -40,7 +40,7 @@ func roomKeptUntil(counter Value) int64 {
 }
 
 // update follows the change of a counter. Either value may be absent.
-func (k keptRoom) update(old, value Value) {
+func (k reservedRoom) update(old, value Value) {
 	onlyUnitsDiffer := old.End == value.End && old.Extra == value.Extra
 	if !onlyUnitsDiffer {
 		k.add(value, 1)
@@ -48,7 +48,7 @@ func (k keptRoom) update(old, value Value) {
 	}
 }
 
-func (k keptRoom) add(counter Value, n int) {
+func (k reservedRoom) add(counter Value, n int) {
 	if !counter.Exists() {
 		return
 	}
@@ -58,7 +58,7 @@ func (k keptRoom) add(counter Value, n int) {
 		counts = make(map[int64]int)
 		k[policy] = counts
 	}
-	until := roomKeptUntil(counter)
+	until := roomReservedUntil(counter)
 	counts[until] += n
 	if counts[until] == 0 {
 		delete(counts, until)
@@ -69,7 +69,7 @@ func (k keptRoom) add(counter Value, n int) {
 }
 
 // count returns how many counters of a policy keep their room at now.
-func (k keptRoom) count(policy uint64, now int64) (counters int) {
+func (k reservedRoom) count(policy uint64, now int64) (counters int) {
 	for until, n := range k[policy] {
 		if until > now {
 			counters += n
@@ -103,7 +103,7 @@ func (d *draft) keyKeepsRoom() bool {
 			return true
 		}
 		counter := d.counter(c)
-		if counter.Exists() && roomKeptUntil(counter) > d.now.Wall {
+		if counter.Exists() && roomReservedUntil(counter) > d.now.Wall {
 			return true
 		}
 		if d.lastReset(c).at != 0 { // the reset has deleted the counter
@@ -115,8 +115,8 @@ func (d *draft) keyKeepsRoom() bool {
 
 func maxKeysOf(t *limiter.Table) int { return cmp.Or(t.Options().MaxKeys, limiter.DefaultMaxKeys) }
 
-// maxKeptRoom returns how many counters of one policy may keep their room.
-func (m *Machine) maxKeptRoom() int64 {
+// maxReservedRoom returns how many counters of one policy may keep their room.
+func (m *Machine) maxReservedRoom() int64 {
 	bound := 2 * int64(maxKeysOf(m.options.Table))
 	if m.options.Replicas != nil {
 		bound *= 2 // a node replicates about as many counters as it owns
@@ -125,20 +125,20 @@ func (m *Machine) maxKeptRoom() int64 {
 }
 
 func (m *Machine) keepsTooMuchRoom(policy uint64, now int64) bool {
-	bound := m.maxKeptRoom()
+	bound := m.maxReservedRoom()
 	if int64(m.counters) < bound {
 		return false // the usual case needs no counting
 	}
-	return int64(m.keptRoom.count(policy, now)) >= bound
+	return int64(m.reservedRoom.count(policy, now)) >= bound
 }
 
 // hasRoomToRestore reports whether a restore may add a counter to a full table. The backup of a
-// flooded node can have all the kept room of one policy, and the table's reserve for the others.
+// flooded node can have all the reserved room of one policy, and the table's reserve for the others.
 func (m *Machine) hasRoomToRestore(now int64) bool {
 	var counters int64
-	for policy := range m.keptRoom {
-		counters += int64(m.keptRoom.count(policy, now))
+	for policy := range m.reservedRoom {
+		counters += int64(m.reservedRoom.count(policy, now))
 	}
-	bound := m.maxKeptRoom()
+	bound := m.maxReservedRoom()
 	return counters < bound+bound/8
 }

@@ -73,7 +73,7 @@ func (n *Node) withoutRoom() (names []string) {
 	owned := n.tables.Owned
 	for _, g := range owned.Groups() {
 		switch {
-		case !g.Full || g.Kept == 0: // ordinary counters always get room
+		case !g.Full || g.Essential == 0: // ordinary counters always get room
 		case g.Origin == limiter.OriginPolicy:
 			names = append(names, "policy "+n.policyOf(g.Group))
 		default:

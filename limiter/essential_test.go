@@ -14,8 +14,8 @@ type namedRule struct {
 	rule
 }
 
-// keptRules returns a rule for each reason never to forget a counter.
-func keptRules(group uint32) []namedRule {
+// essentialRules returns a rule for each reason never to forget a counter.
+func essentialRules(group uint32) []namedRule {
 	conserved := ruleOf(group, limiter.TokenBucket, 10_000)
 	conserved.conserve = true
 	money := ruleOf(group, limiter.SlidingWindow, 10_000)
@@ -50,9 +50,9 @@ func (c *crowd) fill(r rule) (keys []limiter.Subject) {
 }
 
 // A flood of keys that cannot be forgotten refuses only the new keys of its own group.
-func TestFloodOfKeptKeys(t *testing.T) {
+func TestFloodOfEssentialKeys(t *testing.T) {
 	const maxKeys = 1600
-	for _, flooded := range keptRules(apiGroup) {
+	for _, flooded := range essentialRules(apiGroup) {
 		t.Run(flooded.name, func(t *testing.T) {
 			c := newCrowd(t, maxKeys, 1)
 			login := ruleOf(loginGroup, limiter.FixedWindow, 4)
@@ -72,7 +72,7 @@ func TestFloodOfKeptKeys(t *testing.T) {
 			// Two more floods leave room too.
 			c.fill(durableRule(otherGroup))
 			c.newKeys(ruleOf(otherGroup, limiter.TokenBucket, 4), 2*maxKeys, 1)
-			for _, other := range keptRules(planGroup) {
+			for _, other := range essentialRules(planGroup) {
 				c.newKeys(other.rule, 10, 1)
 			}
 			_, err := c.add(limiter.OriginRedis, 0, c.key(), 1)

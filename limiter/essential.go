@@ -1,6 +1,6 @@
 package limiter
 
-// A table that forgets can always make room for an ordinary entry. Only kept entries are refused.
+// A table that forgets can always make room for an ordinary entry. Only essential entries are refused.
 //
 // They share MaxKeys, whatever the ordinary entries take. One group can fill that room, so each
 // origin has a reserve beyond it. A group may borrow only a part of what the others have left of
@@ -15,24 +15,24 @@ const (
 // maxEntriesPerCall allows for a counter, a log block and an open charge in each limit.
 const maxEntriesPerCall = 3 * MaxCharges
 
-// keptLimit returns how many kept entries an origin may have without its reserve.
-func (b *budgets) keptLimit(o Origin) int64 {
+// essentialLimit returns how many essential entries an origin may have without its reserve.
+func (b *budgets) essentialLimit(o Origin) int64 {
 	if o != OriginPolicy && b.hasPolicyReserve() {
 		return b.limit - b.limit/2
 	}
 	return b.limit
 }
 
-// keptRoom returns how many more kept entries an origin may take without its reserve.
-func (b *budgets) keptRoom(o Origin) int64 {
-	_, kept := b.groups.totals()
-	ofOthers := kept - b.groups[OriginPolicy].kept.Load()
-	othersRoom := b.keptLimit(OriginInline) - ofOthers
+// essentialRoom returns how many more essential entries an origin may take without its reserve.
+func (b *budgets) essentialRoom(o Origin) int64 {
+	_, essential := b.groups.totals()
+	ofOthers := essential - b.groups[OriginPolicy].essential.Load()
+	othersRoom := b.essentialLimit(OriginInline) - ofOthers
 	if o == OriginPolicy {
 		// What the other origins have beyond their half, as after a handoff, does not count against policies.
-		return max(b.limit-kept+max(-othersRoom, 0), 0)
+		return max(b.limit-essential+max(-othersRoom, 0), 0)
 	}
-	return max(min(b.limit-kept, othersRoom), 0)
+	return max(min(b.limit-essential, othersRoom), 0)
 }
 
 // reserveOf returns the size of an origin's reserve.
@@ -52,15 +52,15 @@ func (b *budgets) borrowable(a account, quarters int64) int64 {
 	return max((left*quarters+3)/4-own, 0)
 }
 
-// roomForNewKeys returns how many more kept entries the new keys of an account may take.
+// roomForNewKeys returns how many more essential entries the new keys of an account may take.
 func (b *budgets) roomForNewKeys(a account) int64 {
-	belowLimit := max(b.keptLimit(a.origin)-b.groups.of(a).kept.Load(), 0)
-	shared := min(b.keptRoom(a.origin), belowLimit)
+	belowLimit := max(b.essentialLimit(a.origin)-b.groups.of(a).essential.Load(), 0)
+	shared := min(b.essentialRoom(a.origin), belowLimit)
 	return shared + min(b.borrowable(a, 2), belowLimit-shared)
 }
 
-// keptNeed is the kept entries that a call adds to an account.
-type keptNeed struct {
+// essentialNeed is the essential entries that a call adds to an account.
+type essentialNeed struct {
 	account
 	entries int64
 	// knownKey is set if the key has a counter already. It may then borrow more than new keys, so
@@ -69,12 +69,12 @@ type keptNeed struct {
 }
 
 // fits reports whether there is room for n. Concurrent calls may each get the last entries.
-func (b *budgets) fits(n keptNeed) bool {
+func (b *budgets) fits(n essentialNeed) bool {
 	if n.entries == 0 {
 		return true
 	}
 	if n.knownKey {
-		return n.entries-b.keptRoom(n.origin) <= b.borrowable(n.account, 3)
+		return n.entries-b.essentialRoom(n.origin) <= b.borrowable(n.account, 3)
 	}
 	if n.entries > b.roomForNewKeys(n.account) {
 		b.groups.of(n.account).lacked.Store(n.entries)
@@ -84,15 +84,15 @@ func (b *budgets) fits(n keptNeed) bool {
 }
 
 // borrow takes from the reserve what the shared room lacks for n.
-func (b *budgets) borrow(n keptNeed) {
-	if lacking := n.entries - b.keptRoom(n.origin); lacking > 0 {
+func (b *budgets) borrow(n essentialNeed) {
+	if lacking := n.entries - b.essentialRoom(n.origin); lacking > 0 {
 		b.groups.of(n.account).borrowed.Add(lacking)
 		b.groups[n.origin].borrowed.Add(lacking)
 	}
 }
 
-// reserveKept reserves the entries of n, and reports whether they fit.
-func (b *budgets) reserveKept(n keptNeed) bool {
+// reserveEssential reserves the entries of n, and reports whether they fit.
+func (b *budgets) reserveEssential(n essentialNeed) bool {
 	if !b.fits(n) {
 		return false
 	}
@@ -107,7 +107,7 @@ func (b *budgets) reserveStored() bool {
 	if b.groups == nil {
 		return b.reserve(1)
 	}
-	if b.groups[OriginPolicy].kept.Load()-b.limit >= b.reserveOf(OriginPolicy) {
+	if b.groups[OriginPolicy].essential.Load()-b.limit >= b.reserveOf(OriginPolicy) {
 		return false
 	}
 	b.add(1)
@@ -133,7 +133,7 @@ func (gs *groups) repay(a account, n int64) {
 // restoreReserve cancels what an origin's groups have borrowed, if all their entries fit in the
 // shared room again. Entries that live for months would otherwise use up the reserve flood by flood.
 func (b *budgets) restoreReserve(o Origin) {
-	if b.groups[o].borrowed.Load() == 0 || b.keptRoom(o) == 0 {
+	if b.groups[o].borrowed.Load() == 0 || b.essentialRoom(o) == 0 {
 		return
 	}
 	for place := range b.groups[o].used() {
@@ -150,7 +150,7 @@ func (s *shard) reserveForCall(now Instant, call *Call, n int) bool {
 	}
 
 	if s.mayLackRoom(call) {
-		need := s.keptNeedOf(now, call)
+		need := s.essentialNeedOf(now, call)
 		promised := call.Op.Properties().Confirms && s.entriesOfHold(now, call) > 0
 		if !promised && !b.fits(need) {
 			return false
@@ -165,20 +165,20 @@ func (s *shard) reserveForCall(now Instant, call *Call, n int) bool {
 	return true
 }
 
-// peekAtRoom peeks, and returns ErrFull if the limits admit call but its kept entries do not fit.
+// peekAtRoom peeks, and returns ErrFull if the limits admit call but its essential entries do not fit.
 func (s *shard) peekAtRoom(now Instant, call *Call, results []Result) error {
 	admitted := s.peek(now, call, results)
 	if !admitted || s.budget.groups == nil || !s.mayLackRoom(call) {
 		return nil
 	}
 	check := Call{Op: Acquire, Subject: call.Subject, Charges: call.Charges, Conserve: call.Conserve}
-	if !s.budget.fits(s.keptNeedOf(now, &check)) {
+	if !s.budget.fits(s.essentialNeedOf(now, &check)) {
 		return ErrFull
 	}
 	return nil
 }
 
-// mayLackRoom reports whether the room for kept entries could refuse call.
+// mayLackRoom reports whether the room for essential entries could refuse call.
 func (s *shard) mayLackRoom(call *Call) bool {
 	// Such units were served already, and their sender bounds them. It would repeat a refused call
 	// for ever, and hold back the calls of other policies behind it.
@@ -189,14 +189,14 @@ func (s *shard) mayLackRoom(call *Call) bool {
 
 	for i := range call.Charges {
 		if call.keeps(&call.Charges[i]) {
-			return s.budget.keptRoom(call.origin()) < maxEntriesPerCall
+			return s.budget.essentialRoom(call.origin()) < maxEntriesPerCall
 		}
 	}
 	return false
 }
 
-// keptNeedOf returns the kept entries that charging call would add. Its logs must already be trimmed.
-func (s *shard) keptNeedOf(now Instant, call *Call) (need keptNeed) {
+// essentialNeedOf returns the essential entries that charging call would add. Its logs must already be trimmed.
+func (s *shard) essentialNeedOf(now Instant, call *Call) (need essentialNeed) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if !call.keeps(c) {
