@@ -58,6 +58,7 @@ func (a *awaitedReplies) failAll() {
 //
 // Invariant, once the request is sent: done is closed exactly if missing is 0 or less.
 type confirmation struct {
+	system  cluster.System
 	request requestItem
 	// missing counts the replies that are still needed.
 	missing int
@@ -69,8 +70,8 @@ type confirmation struct {
 	err  error
 }
 
-func newConfirmation(w ownership.Write) *confirmation {
-	return &confirmation{request: requestItem{Write: w}, done: make(chan struct{})}
+func newConfirmation(system cluster.System, w ownership.Write) *confirmation {
+	return &confirmation{system: system, request: requestItem{Write: w}, done: make(chan struct{})}
 }
 
 // answer records one replica's reply. The first failure ends c. It needs the driver's lock.
@@ -114,17 +115,10 @@ func (c *confirmation) kept() cluster.Kept {
 }
 
 func (c *confirmation) wait(within time.Duration) error {
-	if c.ended() {
-		return c.err
-	}
-	timer := time.NewTimer(within)
-	defer timer.Stop()
-	select {
-	case <-c.done:
-		return c.err
-	case <-timer.C:
+	if !c.system.Wait(c.done, within) {
 		return errUnconfirmed
 	}
+	return c.err
 }
 
 // requestLocked asks a partition's replicas to confirm everything that is queued for them so far.
@@ -135,7 +129,7 @@ func (cf *confirmer) requestLocked(scope ownership.Scope, p int, class ownership
 		return nil
 	}
 
-	c := newConfirmation(w)
+	c := newConfirmation(cf.system, w)
 	c.request.Lowered = scope == ownership.Primary && cf.holdings.loweredIn[p].Load() == w.Term
 	if scope == ownership.Primary {
 		c.request.Hole = cf.holdings.lineages[p].changedHole()

@@ -27,23 +27,24 @@ const (
 // requests may yet be denied by another owner, and return the units. If so, reconsider returns a
 // function that decides the call again until they have ended. Otherwise it returns nil.
 func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) cluster.Kept {
-	if call.Tentative || !call.Op.Properties().Asks || !o.table.MayYetFit(o.clock.Now(), call, results) {
+	if call.Tentative || !call.Op.Properties().Asks || !o.table.MayYetFit(o.system.Now(), call, results) {
 		return nil
 	}
 
 	again := limiter.CloneCall(call)
 	return func(within time.Duration) error {
-		deadline := time.Now().Add(within)
-		giveUp := deadline.Add(-within / 2) // the request may have other owners to ask
+		began := o.system.Now().Mono
+		elapsed := func() time.Duration { return time.Duration(o.system.Now().Mono - began) }
+		giveUpAfter := within / 2 // the request may have other owners to ask
 		for pause := minContentionPause; ; pause = min(2*pause, maxContentionPause) {
-			time.Sleep(min(pause, time.Until(giveUp)))
+			o.system.Wait(nil, min(pause, giveUpAfter-elapsed()))
 			kept, err := o.doInMemory(again, results)
 			switch {
 			case err != nil:
 				return err
 			case kept != nil:
-				return kept(time.Until(deadline))
-			case time.Until(giveUp) <= 0 || !o.table.MayYetFit(o.clock.Now(), again, results):
+				return kept(within - elapsed())
+			case elapsed() >= giveUpAfter || !o.table.MayYetFit(o.system.Now(), again, results):
 				return nil
 			}
 		}

@@ -21,7 +21,7 @@ type Options struct {
 	Table *limiter.Table
 	// Replicas is a table like it for the replicas. Nil: partitions have no standby.
 	Replicas *limiter.Table
-	// Clock must be the same as OwnerOptions.Clock. Required, except in a Simulation.
+	// Clock supplies the time for the counters too. Required, except in a Simulation.
 	Clock *cluster.Clock
 	// Ledger keeps the durable counters. It has the same tables and clock. Nil: the node has no disk.
 	Ledger *ledger.Runner

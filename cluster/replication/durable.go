@@ -87,7 +87,7 @@ func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
 	rest := *call
 	rest.Charges = slices.DeleteFunc(slices.Clone(call.Charges), ledger.IsDurable)
 	restResults := make([]limiter.Result, len(rest.Charges))
-	if err := o.table.Do(o.clock.Now(), &rest, restResults); err != nil {
+	if err := o.table.Do(o.system.Now(), &rest, restResults); err != nil {
 		// The cause is not wrapped, because it would tell the caller that nothing has changed.
 		return fmt.Errorf("%w: only the durable limits are settled: %s", cluster.ErrInDoubt, err.Error())
 	}

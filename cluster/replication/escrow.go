@@ -35,6 +35,9 @@ func (e *escrow) checkReconciledLocked() {
 	e.reconcile = 0
 }
 
+// resignLocked tells the machine to resign, and whether the escrow must then stay reserved.
+func (e *escrow) resignLocked() { e.parent.postLocked(ownership.Resign{Spent: e.isSpentLocked()}) }
+
 // noteHoldLocked records a hold on the escrow that lapses at that time.
 func (e *escrow) noteHoldLocked(until ownership.Time) { e.heldUntil = max(e.heldUntil, until) }
 

@@ -118,7 +118,7 @@ func (d *Driver) Resign(ctx context.Context) error {
 	d.update(func() {
 		if d.neededLocked() {
 			d.holdings.reportUnfinishedLocked()
-			d.postLocked(ownership.Resign{Spent: d.escrow.isSpentLocked()})
+			d.escrow.resignLocked()
 		}
 	})
 

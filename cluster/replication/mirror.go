@@ -49,7 +49,7 @@ func (d *Driver) releaseMirror(ctx context.Context) {
 			mirror = d.authorityLocked().Config(ownership.Primary).Mirror()
 		}
 		if mirror != nil {
-			d.postLocked(ownership.Resign{Spent: d.escrow.isSpentLocked()})
+			d.escrow.resignLocked()
 		}
 	})
 	if mirror == nil {

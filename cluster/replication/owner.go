@@ -19,7 +19,7 @@ import (
 type OwnerOptions struct {
 	// Table holds the counters. Required.
 	Table *limiter.Table
-	// Clock supplies the time for the counters. Required, unless the Driver is in a Simulation.
+	// Clock supplies the time for the counters. Required without a Driver, which has its own.
 	Clock *cluster.Clock
 	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
 	// partition.
@@ -38,7 +38,7 @@ type OwnerOptions struct {
 // call that reaches an Owner is never forwarded.
 type Owner struct {
 	table  *limiter.Table
-	clock  *cluster.Clock
+	system cluster.System
 	driver *Driver
 	ledger *ledger.Runner
 	share  *share.Share
@@ -50,7 +50,7 @@ type Owner struct {
 func NewOwner(o OwnerOptions) *Owner {
 	owner := &Owner{
 		table:  o.Table,
-		clock:  o.Clock,
+		system: cluster.NewSystem(o.Clock),
 		driver: o.Driver,
 		ledger: o.Ledger,
 		share:  o.Share,
@@ -58,6 +58,7 @@ func NewOwner(o OwnerOptions) *Owner {
 	}
 
 	if d := o.Driver; d != nil {
+		owner.system = d.system
 		owner.ledger = d.o.Ledger
 		d.update(func() { d.escrow.setShareLocked(o.Share) })
 		if o.Share != nil {
@@ -161,7 +162,7 @@ func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept clus
 
 // doInMemory is Do for a call without durable limits.
 func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept cluster.Kept, err error) {
-	now := o.clock.Now()
+	now := o.system.Now()
 	d := o.driver
 	if d == nil {
 		return nil, o.count(o.table, now, call, results)
@@ -178,7 +179,7 @@ func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept c
 	}
 
 	r := d.published.Load()
-	p := ring.Partition(call.Subject.Point())
+	p := d.scale.partitionOf(call.Subject)
 	switch {
 	case r != nil && call.Purpose == limiter.ForEstimate:
 		return nil, d.estimate(p, call, results)
@@ -317,7 +318,7 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 	d.update(func() {
 		d.holdings.catchUpLocked(p)
 		r := d.authorityLocked()
-		now := o.clock.Now()
+		now := o.system.Now()
 		var decision ownership.Decision
 		decision, err = o.authorize(r, p, class, now, call)
 		if err != nil {
@@ -358,7 +359,7 @@ func charged(call *limiter.Call, results []limiter.Result) bool {
 // spendEscrow decides a conserved call from this node's escrow, less the count in its copy.
 func (o *Owner) spendEscrow(escrow share.Fraction, copies *limiter.Table, call *limiter.Call, results []limiter.Result) error {
 	left := make([]limiter.Result, len(results))
-	if err := copies.Look(o.clock.Now(), escrow.Reduced(call), left); err != nil {
+	if err := copies.Look(o.system.Now(), escrow.Reduced(call), left); err != nil {
 		return err
 	}
 	return o.share.Spend(call, results, escrow, left)

@@ -12,7 +12,7 @@ import (
 // This file has what only a simulator needs: to replace the process, and to see inside.
 
 // Simulation replaces Options.Clock and Options.Meter. A simulated node is never busy, and does not
-// synchronize its clock. Its [Owner] decides only durable calls.
+// synchronize its clock. Its [Owner] decides only durable and conserved calls.
 type Simulation struct {
 	// System must be the one that Options.Ledger uses.
 	System cluster.System
@@ -90,6 +90,9 @@ func (i Inspector) BreakStream(to ownership.ID) (exists bool) {
 
 // Post gives the machine an event that an operator or the membership would cause.
 func (i Inspector) Post(e ownership.Event) { i.d.update(func() { i.d.postLocked(e) }) }
+
+// Resign gives up the node's vote as [Driver.Resign] does, but does not wait.
+func (i Inspector) Resign() { i.d.update(i.d.escrow.resignLocked) }
 
 // InStream reports whether a transport message belongs to a stream, unlike a heartbeat.
 func InStream(message []byte) bool {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/cluster/ownership"
 )
 
@@ -117,7 +118,7 @@ func TestAFullStreamBreaksForItsEpoch(t *testing.T) {
 	parent.become(t, ownership.Owner)
 	streams := newStreamSet(parent.env)
 	s := streams.toLocked(loneReplica)
-	waiting := newConfirmation(ownership.Write{})
+	waiting := newConfirmation(cluster.NewSystem(nil), ownership.Write{})
 	waiting.missing = 1
 	s.replies.add(1, waiting)
 

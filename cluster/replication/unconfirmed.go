@@ -29,7 +29,7 @@ func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownershi
 
 	write, _, _ := d.authorityLocked().Header(scope, p, class)
 	charge := limiter.CloneCall(call)
-	at := o.clock.Now()
+	at := o.system.Now()
 	return func(within time.Duration) error {
 		err := confirmed(within)
 		if err == nil {
@@ -60,7 +60,7 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 			return
 		}
 		refund := limiter.Call{Op: limiter.Refund, Subject: call.Subject, ID: call.ID, Lease: call.Lease}
-		now := o.clock.Now()
+		now := o.system.Now()
 		elapsed := time.Duration(now.Wall - at.Wall)
 		for i, c := range call.Charges {
 			expired := c.Limit.Algorithm != limiter.Concurrency && results[i].ResetAfter <= elapsed

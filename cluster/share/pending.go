@@ -34,7 +34,7 @@ const (
 //     then as the calls that were made from that account.
 //   - The conserved counts are never negative, and never exceed the counts of all usage.
 type pendingUsage struct {
-	clock *cluster.Clock
+	clock Clock
 	wake  chan struct{} // signals that there is usage to reconcile; capacity 1
 	store *usageStore   // nil without a data directory
 
@@ -57,7 +57,7 @@ type pendingUsage struct {
 	total atomic.Int64
 }
 
-func newPendingUsage(clock *cluster.Clock) *pendingUsage {
+func newPendingUsage(clock Clock) *pendingUsage {
 	return &pendingUsage{
 		clock:    clock,
 		wake:     make(chan struct{}, 1),

@@ -23,7 +23,7 @@ var (
 
 // owners is a Sender that decides all calls by one table, a round trip after they are sent.
 type owners struct {
-	clock *cluster.Clock
+	clock Clock
 	table *limiter.Table
 	// fault returns the error of a call, and whether the table decides it all the same.
 	fault         func(*limiter.Call) (decided bool, err error)

@@ -27,7 +27,7 @@ import (
 // applies to durable and conserved limits.
 type Share struct {
 	table *limiter.Table
-	clock *cluster.Clock
+	clock Clock
 	view  func() *cluster.View
 
 	pending *pendingUsage
@@ -43,8 +43,13 @@ type Share struct {
 	inUseUntil atomic.Int64
 }
 
+// Clock is a node's [cluster.Clock], or that of a simulator.
+type Clock interface {
+	Now() limiter.Instant
+}
+
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
-func NewShare(table *limiter.Table, clock *cluster.Clock, view func() *cluster.View) *Share {
+func NewShare(table *limiter.Table, clock Clock, view func() *cluster.View) *Share {
 	s := &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock)}
 	s.outbox.numbers = Numbers{Sender: token.RandomID[limiter.HoldID]().Hi}
 	return s
