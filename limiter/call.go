@@ -178,8 +178,8 @@ type Call struct {
 	// to report. It is not sent to peers; any Purpose but ForCheck implies it.
 	Quiet bool
 	// Recheck makes a Confirm or Occupy check the limits again if its hold is unknown or has
-	// expired. A denial charges nothing and starts no cooldown. It makes a Peek at a table
-	// that forgets fail with ErrFull if a check would.
+	// expired, or if Conserve is set. A denial charges nothing and starts no cooldown. It makes
+	// a Peek at a table that forgets fail with ErrFull if a check would.
 	Recheck bool
 	// Reserve is for the node's own use. It is set in the Take of a caller that waits. If the call's only limit
 	// is a token bucket that will have its cost within a few milliseconds, the call may be charged at once,

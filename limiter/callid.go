@@ -197,15 +197,26 @@ func (s *shard) revokeID(now Instant, call *Call) bool {
 }
 
 // holdsAgainst returns the open holds that call must leave room for. Those of other attempts
-// with its ID are left out, because only one attempt is charged.
+// with its ID are left out, because only one attempt is charged. So is the hold of a conserved
+// call that is being checked again; see [shard.holdHasLostRoom].
 func (s *shard) holdsAgainst(call *Call, now Instant) []hold {
 	open := s.holdsOn(call.Subject, now)
-	if len(open) == 0 || call.ID == (CallID{}) {
+	if len(open) == 0 {
+		return nil
+	}
+
+	hasID := call.ID != CallID{}
+	rechecksHold := call.Conserve && (call.Op == Peek || call.Op.Properties().Confirms)
+	if !hasID && !rechecksHold {
 		return open
 	}
 
-	ofOtherAttempt := func(h hold) bool { return h.call == call.ID && h.id != call.Hold }
-	return slices.DeleteFunc(slices.Clone(open), ofOtherAttempt)
+	return slices.DeleteFunc(slices.Clone(open), func(h hold) bool {
+		if h.id == call.Hold {
+			return rechecksHold
+		}
+		return hasID && h.call == call.ID
+	})
 }
 
 // newIDRecord returns the record to keep for a call admitted at now.

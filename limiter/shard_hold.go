@@ -166,6 +166,35 @@ func (s *shard) lostHold(now Instant, call *Call) bool {
 	return slices.ContainsFunc(call.Charges, func(c Charge) bool { return c.Cost > 0 })
 }
 
+// holdHasLostRoom reports whether call confirms an open hold of conserved limits that no longer have room for it.
+// No replica confirms a hold, so another node may have spent escrow without knowing of it. The owner has
+// then been charged that escrow, or passes a call whose limits are reduced by it.
+//
+// Only the counts matter here. A cooldown or a pause that has begun since the hold does not deny the call.
+func (s *shard) holdHasLostRoom(now Instant, call *Call) bool {
+	if !call.Conserve || !call.Op.Properties().Confirms || holdIndex(s.holdsOn(call.Subject, now), call.Hold) < 0 {
+		return false
+	}
+
+	others := s.holdsAgainst(call, now)
+	for i := range call.Charges {
+		c := &call.Charges[i]
+		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(others, c)}
+		r := Result{Allowed: true}
+		switch {
+		case c.Limit.Durable: // it has no escrow
+		case c.occupies():
+			concurrency(s.holdersOf(now, call.Subject, c), &q, &r)
+		case c.changesCounter():
+			s.peekCell(s.find(call.Subject, c), &q, &r)
+		}
+		if !r.Allowed {
+			return true
+		}
+	}
+	return false
+}
+
 // confirm ends the call's hold and charges its costs, even if they exceed the limits. If
 // the hold has already ended, it only peeks.
 func (s *shard) confirm(now Instant, call *Call, results []Result) error {

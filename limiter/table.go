@@ -270,7 +270,7 @@ func (s *shard) run(now Instant, partition uint, call *Call, results []Result) e
 	}
 
 	// Once a hold has expired, other calls may have taken the units that it reserved.
-	if call.Recheck && s.lostHold(now, call) {
+	if call.Recheck && (s.lostHold(now, call) || s.holdHasLostRoom(now, call)) {
 		stillFits := s.peek(now, call, results)
 		if !stillFits {
 			return nil

@@ -62,13 +62,19 @@ func canDeny(op limiter.Op) bool {
 // count must also stay within left's Remaining. The caller must then serialize the calls for these
 // counters.
 func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
-	if left == nil || !canDeny(call.Op) {
+	// The hold of a conserved call may have been made at another node, or before left has shrunk.
+	rechecks := call.Conserve && call.Recheck && call.Op.Properties().Confirms
+	mustFitLeft := canDeny(call.Op) || rechecks
+	if left == nil || !mustFitLeft {
 		return doFraction(table, now, call, results, f)
 	}
 
 	// The table knows nothing of left, so peek first, and charge only if the call fits both.
 	peek := *call
 	peek.Op = limiter.Peek
+	if rechecks {
+		peek.Recheck = false // in a peek, it asks for room in the table
+	}
 	if err := doFraction(table, now, &peek, results, f); err != nil {
 		return err
 	}
@@ -96,6 +102,10 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 		exceedsRoom := r.Allowed && needsRoom(*c) && units(c) > room[i]
 		if left[i].Cooling || exceedsRoom {
 			denyFromEstimate(r, &left[i], c.Limit, now)
+			fits = false
+		}
+		if rechecks && !r.Allowed {
+			// A cooldown hides the count, and would not stop the table from confirming an open hold.
 			fits = false
 		}
 	}
