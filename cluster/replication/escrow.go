@@ -14,8 +14,6 @@ type escrow struct {
 	share *share.Share
 	// reconcile is the serial number of the machine's open request to reconcile, or 0.
 	reconcile uint64
-	// heldUntil is when the last hold on the escrow lapses.
-	heldUntil ownership.Time
 }
 
 func (e *escrow) setShareLocked(share *share.Share) { e.share = share }
@@ -38,15 +36,6 @@ func (e *escrow) checkReconciledLocked() {
 // resignLocked tells the machine to resign, and whether the escrow must then stay reserved.
 func (e *escrow) resignLocked() { e.parent.postLocked(ownership.Resign{Spent: e.isSpentLocked()}) }
 
-// noteHoldLocked records a hold on the escrow that lapses at that time.
-func (e *escrow) noteHoldLocked(until ownership.Time) { e.heldUntil = max(e.heldUntil, until) }
-
-// isSpentLocked reports whether the node has conserved usage to reconcile, or may soon have.
-func (e *escrow) isSpentLocked() bool {
-	if e.share == nil {
-		return false
-	}
-
-	// An open hold on the escrow becomes pending usage if it is confirmed.
-	return e.share.PendingConserved() || e.now() < e.heldUntil
-}
+// isSpentLocked reports whether the node has conserved usage to reconcile. An open hold is no such usage,
+// because its confirmation is checked like a new call.
+func (e *escrow) isSpentLocked() bool { return e.share != nil && e.share.PendingConserved() }

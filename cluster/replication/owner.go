@@ -326,8 +326,6 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 		}
 
 		if decision.Mode == ownership.Share {
-			// A hold can be confirmed until it lapses, so the escrow counts as spent until then.
-			d.escrow.noteHoldLocked(ownership.Time(now.Mono) + call.Lapse)
 			copies := d.holdings.scopes[ownership.Primary].copyTable(p)
 			err = o.spendEscrow(fraction(decision.Part), copies, call, results)
 			return
