@@ -47,8 +47,8 @@ func (o *Owner) confirmChargeLocked(scope ownership.Scope, p int, class ownershi
 }
 
 // undo takes back a charge that was made at the given time, and reports whether the call can be
-// repeated at once. A node that has been removed since leaves the charge alone: its successor
-// may lack it, and would refund another call's.
+// repeated at once. A node that has been removed or has handed the partition off leaves the charge
+// alone: the next owner may lack it, and would refund another call's.
 func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limiter.Result, at limiter.Instant) (undone bool) {
 	d := o.driver
 	if !cluster.Charged(call, results) {
@@ -70,12 +70,10 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 			refund.Charges = append(refund.Charges, c)
 		}
 
+		// The table refuses the refund if the partition has been handed off.
 		table := d.authorityLocked().owned[write.Scope]
 		err := table.Do(now, &refund, make([]limiter.Result, len(results)))
 		undone = err == nil
-		if !undone && o.share != nil { // the counters have been handed off, with the charge
-			o.share.Undo(call, results, at)
-		}
 	})
 	return undone
 }
