@@ -6,6 +6,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -84,18 +85,36 @@ func (s *Share) Restore(o StoreOptions) (malformed int, err error) {
 		case !ok:
 			malformed++
 			l.store.writes[key] = nil
+			continue
 		case len(t.numbers) == 0:
 			l.replaceLocked(t.subject, new(account), &t.account)
 			l.store.accounts[t.subject] = true
 		default:
 			s.restoreCallsLocked(t)
 		}
+		s.restoreEscrow(t)
 	}
 	clear(l.store.changed)
 	if len(records) > 0 {
 		cluster.Signal(l.wake)
 	}
 	return malformed, nil
+}
+
+// restoreEscrow charges the conserved usage of a record to the share's table, which starts empty. Otherwise a node
+// that is cut off again before it has reported that usage would spend its whole escrow a second time.
+func (s *Share) restoreEscrow(t *takenUsage) {
+	now := s.clock.Now()
+	for _, u := range t.account.calls(t.subject, now) {
+		if !u.Conserve || !u.Op.Properties().Confirms {
+			continue
+		}
+		u.Hold = token.RandomID[limiter.HoldID]() // a Confirm needs one, and charges even if it is unknown
+		u.Quiet = true                            // nobody reads the results
+
+		// The table is full only if it has shrunk since the last run. It then refuses new conserved keys too.
+		_ = s.table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges)))
+	}
 }
 
 // restoreCallsLocked puts the calls of a record into the outbox, under the numbers that they had.
