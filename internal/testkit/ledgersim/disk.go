@@ -9,12 +9,13 @@ import (
 
 var errDiskFull = errors.New("the disk is full")
 
-// disk is what outlives a process. Its three parts are written independently.
+// disk is what outlives a process. Its four parts are written independently.
 type disk struct {
 	entries map[ledger.Key]ledger.Value
 	// member has the parts of the driver's member record.
 	member map[string][]byte
-	share  map[string][]byte
+	// share has the pending calls of durable limits, and usage those of conserved ones.
+	share, usage map[string][]byte
 
 	// highest has the most Units ever stored under each tag. For a slot, that is its latest ticket.
 	highest map[uint64]int64
@@ -25,7 +26,7 @@ type disk struct {
 func newDisk() disk {
 	return disk{
 		entries: make(map[ledger.Key]ledger.Value), member: make(map[string][]byte), share: make(map[string][]byte),
-		highest: make(map[uint64]int64),
+		usage: make(map[string][]byte), highest: make(map[uint64]int64),
 	}
 }
 
@@ -34,6 +35,7 @@ func (d *disk) clone() *disk {
 	c.entries = maps.Clone(d.entries)
 	c.member = maps.Clone(d.member)
 	c.share = maps.Clone(d.share)
+	c.usage = maps.Clone(d.usage)
 	c.full = false
 	return &c
 }
@@ -86,8 +88,11 @@ func (s store) Load(visit func(ledger.Entry)) (damaged bool, err error) {
 }
 
 func (s store) Write(entries map[ledger.Key]ledger.Value) error {
+	if delay := s.n.w.bookDelay; delay > 0 {
+		s.n.Wait(nil, delay)
+	}
 	d := &s.n.disk
-	return s.writeAndWait(func() {
+	return s.n.writeAndWait(func() {
 		d.damaged = false
 		for key, value := range entries {
 			if value.Exists() {
@@ -105,15 +110,15 @@ func (store) TimedOut() {}
 func (s store) LoadState(string) (map[string][]byte, error) { return maps.Clone(s.n.disk.member), nil }
 
 func (s store) SaveState(_ string, parts map[string][]byte) error {
-	return s.writeAndWait(func() { replaceParts(s.n.disk.member, parts) })
+	return s.n.writeAndWait(func() { replaceParts(s.n.disk.member, parts) })
 }
 
-func (s store) writeAndWait(change func()) (err error) {
+func (n *node) writeAndWait(change func()) (err error) {
 	ended := false
-	s.n.write(change, func(outcome error) {
+	n.write(change, func(outcome error) {
 		err = outcome
 		ended = true
 	})
-	s.n.block(func() bool { return ended })
+	n.block(func() bool { return ended })
 	return err
 }

@@ -161,7 +161,7 @@ func (h *host) leave() {
 	h.note("leave")
 	n.toldToLeave = true
 	n.update(func() { n.inspector.Post(ownership.Leave{}) })
-	h.w.soon(func() { n.update(func() { n.inspector.Post(ownership.Resign{}) }) })
+	h.w.soon(func() { n.update(n.inspector.Resign) })
 }
 
 // stays reports whether the host is an active member that has no plans to go.
@@ -191,6 +191,7 @@ func (h *host) giveUp() (ok bool) {
 		}
 	}
 	h.expendable = true
+	h.excuseEviction()
 	return true
 }
 

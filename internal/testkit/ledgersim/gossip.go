@@ -18,12 +18,8 @@ func (w *world) gossip() {
 
 // followView gives the driver a view with sessions to the other hosts.
 func (n *node) followView(running []*host) {
-	alone, err := n.w.buildRing([]string{n.Name})
-	if err != nil {
-		panic(err)
-	}
 	v := &cluster.View{
-		Self: n.Name, Role: cluster.RoleOwner, Ring: alone, Settings: n.settings(),
+		Self: n.Name, Role: cluster.RoleOwner, Ring: n.ringOfItself(), Settings: n.settings(),
 		Sessions: make(map[string]cluster.Peer), Addresses: make(map[string]string),
 		AwaitsCluster: true, // the scenario says who founds one
 	}
@@ -43,6 +39,14 @@ func (n *node) followView(running []*host) {
 		v.Addresses[other.Name] = other.Name
 	}
 	n.driver.Follow(v)
+}
+
+func (n *node) ringOfItself() *ring.Ring {
+	r, err := n.w.buildRing([]string{n.Name})
+	if err != nil {
+		panic(err)
+	}
+	return r
 }
 
 func (n *node) settings() *cluster.Settings {

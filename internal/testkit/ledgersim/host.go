@@ -14,6 +14,7 @@ type host struct {
 	w    *world
 	node *node // nil while no process runs
 	disk disk
+	escrowBook
 	// refuses says whether peers can tell that the process has ended.
 	refuses bool
 	endedAt time.Duration
@@ -73,6 +74,7 @@ func (h *host) kill() {
 	if !hasYielded && h.node.authority.Departure() != ownership.Departed {
 		h.w.hadFailover = true
 	}
+	h.node.excuseCrash()
 	h.node.killTasks()
 	h.node = nil
 	h.lost = h.lost || h.Diskless()

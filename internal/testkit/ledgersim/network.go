@@ -118,6 +118,11 @@ func (s *session) carry(to *node, message []byte, answered func([]byte)) {
 	name := s.from.Name
 	message = slices.Clone(message)
 
+	receive := func() { answered(to.driver.Receive(name, message)) }
+	if w.intercept != nil && w.intercept(s.from, to, message, func() { to.update(receive) }) {
+		return
+	}
+
 	delay := w.upTo(w.latency)
 	if s.heldUntil > w.now && replication.InStream(message) {
 		delay += s.heldUntil - w.now
@@ -129,6 +134,6 @@ func (s *session) carry(to *node, message []byte, answered func([]byte)) {
 			w.count("lost message of a driver")
 			return
 		}
-		answered(to.driver.Receive(name, message))
+		receive()
 	})
 }

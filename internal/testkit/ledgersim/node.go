@@ -26,6 +26,7 @@ type node struct {
 	observations
 	storage
 	sharing
+	escrowing
 	// idleTickets has the latest ticket of each slot that may be used again.
 	idleTickets [partitions][]limiter.Ticket
 	// openWaits counts the tasks that wait for a record of the ledger.
@@ -46,7 +47,13 @@ func newNode(h *host) *node {
 	n.table = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true, Track: true})
 	n.replicas = limiter.NewNodeTable(limiter.TableOptions{MaxKeys: 1000, Partitions: partitions, Closed: true})
 	n.startLedger()
+	if w.conserves {
+		n.openEscrow()
+	}
 	n.startDriver()
+	if w.conserves {
+		n.startReporting()
+	}
 	n.openShare()
 	n.within(choreInterval, n.chores)
 	return n
@@ -73,7 +80,7 @@ func (n *node) startDriver() {
 		Simulation: &replication.Simulation{System: n, Scale: n.w.scale, Observe: n.observe},
 	})
 	n.inspector = replication.Inspect(n.driver)
-	n.owner = replication.NewOwner(replication.OwnerOptions{Table: n.table, Driver: n.driver})
+	n.owner = replication.NewOwner(replication.OwnerOptions{Table: n.table, Driver: n.driver, Share: n.escrow})
 	n.vote = replication.ReadMemberRecord(n.disk.member).State.Vote
 	n.followView(nil)
 	n.authority = n.inspector.Authority()
@@ -120,6 +127,9 @@ func (n *node) close() {
 	n.closing = true
 	n.spawn(func() {
 		n.driver.Close()
+		if n.w.conserves {
+			n.saveEscrow()
+		}
 		n.runner.Close()
 		n.exits = true
 	})

@@ -15,6 +15,8 @@ type observations struct {
 	// authority is the one at the end of the latest event.
 	authority *ownership.Authority
 	vote      ownership.Vote
+	// copies has the header of each copy that this process has got or relabeled.
+	copies [partitions]ownership.Copy
 	// dismissed is set for a partition while an owner's Drop may be on its way.
 	dismissed [partitions]bool
 	// released has the time at which this node, as a partition's owner, last stopped waiting for each replica.
@@ -52,6 +54,7 @@ func (n *node) observeOp(op ownership.Op) {
 		kind := [...]string{"open", "install", "merge", "label", "drop", "demote", "discard", "import"}[op.Kind]
 		n.w.tracef("%s p%d %s: role %d, term %d, gap %d", n.Name, op.Partition, kind, op.Copy.Role, op.Copy.Term, op.Copy.Gap)
 	}
+	n.copies[op.Partition] = op.Copy
 	switch op.Kind {
 	case ownership.OpInstall, ownership.OpOpen, ownership.OpLabel:
 		n.dismissed[op.Partition] = false

@@ -51,6 +51,7 @@ func (w *world) playAndJudge(trouble func()) {
 	trouble()
 	w.mend()
 	w.judgeOrdinary()
+	w.judgeConserved()
 	w.judge() // before the repeats, which would make up for a lost settlement
 	w.settleAgain()
 	w.judge()
@@ -216,6 +217,7 @@ func (w *world) delivered() bool {
 	return !slices.ContainsFunc(w.running(), func(h *host) bool {
 		n := h.node
 		hasIntents := n.ledger.Intents() > 0 || n.completing > 0
-		return hasIntents || n.share.Pending() > 0 || n.openWaits > 0 || slices.ContainsFunc(n.ledger.EventPartitions(), n.table.Has)
+		hasUsage := n.share.Pending() > 0 || (w.conserves && n.escrow.Status().Pending > 0)
+		return hasIntents || hasUsage || n.openWaits > 0 || slices.ContainsFunc(n.ledger.EventPartitions(), n.table.Has)
 	})
 }

@@ -120,6 +120,7 @@ func TestASeedIsOneRun(t *testing.T) {
 	wantOneRun(t, Invoices, testkit.Pick(t, 1, 5))
 	wantOneRun(t, Mistakes, testkit.Pick(t, 1, 5))
 	wantOneRun(t, Mixed, testkit.Pick(t, 1, 10))
+	wantOneRun(t, Conserved, testkit.Pick(t, 2, 20))
 }
 
 func wantOneRun(t *testing.T, run func(uint64, io.Writer) Report, seeds int) {

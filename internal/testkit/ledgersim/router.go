@@ -1,6 +1,7 @@
 package ledgersim
 
 import (
+	"cmp"
 	"errors"
 	"math/bits"
 	"slices"
@@ -113,9 +114,14 @@ func (n *node) ask(x *exchange, answer func([]limiter.Result, error)) {
 		}
 	}
 	n.carry(owner, func() {
-		owner.decide(x, &call, func(results []limiter.Result, err error) {
+		reply := func(results []limiter.Result, err error) {
 			owner.carry(n, func() { once(results, err) })
-		})
+		}
+		if cluster.Durable(&call) {
+			owner.decide(x, &call, reply)
+		} else {
+			owner.decideInMemory(&call, reply)
+		}
 	})
 	if owner != n {
 		n.within(patience, func() { once(nil, cluster.ErrInDoubt) })
@@ -155,7 +161,29 @@ func (n *node) carry(to *node, arrive func()) {
 	}
 }
 
-// decide is the owner's part of a try.
+// decideInMemory is a node's part of a try at a call without durable limits.
+func (n *node) decideInMemory(call *limiter.Call, reply func([]limiter.Result, error)) {
+	results := make([]limiter.Result, len(call.Charges))
+	n.await(func() error {
+		confirmed, err := n.owner.Do(call, results)
+		if confirmed != nil {
+			n.traceCall("decides", call, results, err)
+			err = confirmed(n.w.upTo(patience))
+			if err != nil {
+				n.w.count("unconfirmed charge")
+			}
+		}
+		if err == nil && call.Op == limiter.Confirm && call.Purpose == limiter.ForReconcile {
+			n.w.count("report of spent escrow")
+		}
+		if call.Op != limiter.Peek {
+			n.traceCall("finishes", call, results, err)
+		}
+		return err
+	}, func(err error) { reply(results, err) })
+}
+
+// decide is the owner's part of a try at a durable call.
 func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Result, error)) {
 	if n.Diskless() {
 		n.w.count("call at an owner without a disk")
@@ -203,12 +231,13 @@ func (n *node) traceCall(verb string, call *limiter.Call, results []limiter.Resu
 	}
 	op := [...]string{
 		limiter.Take: "take", limiter.Reset: "reset", limiter.Hold: "hold", limiter.Confirm: "confirm",
-		limiter.Cancel: "cancel", limiter.Settle: "settle", limiter.Refund: "void", limiter.Adjust: "adjust",
+		limiter.Cancel: "cancel", limiter.Settle: "settle", limiter.Refund: "void", limiter.Adjust: "adjust", limiter.Peek: "peek",
 	}[call.Op]
-	if call.Stamp.Probe {
+	stamp := cmp.Or(call.Stamp, new(limiter.Stamp))
+	if stamp.Probe {
 		op = "probe"
 	}
-	ticket := call.Stamp.Ticket
+	ticket := stamp.Ticket
 	n.w.tracef("%s p%d k%d %s %s of %d (id %d, ticket %04x/%d, purpose %d): denied %t, repeated %t, used %d and %d, %v",
 		n.Name, partitionOf(call.Subject), call.Subject.Hi, verb, op, call.Charges[0].Cost, call.ID.Lo, uint16(ticket.Slot), ticket.Number,
 		call.Purpose, slices.ContainsFunc(results, cluster.Denied), results[0].Repeated, used(&results[0]), used(&results[len(results)-1]), err)

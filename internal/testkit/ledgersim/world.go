@@ -35,19 +35,26 @@ type world struct {
 	skew  time.Duration
 	conditions
 
+	// intercept, if not nil, sees each message of a driver. If it reports true, the message arrives only when
+	// the script calls deliver.
+	intercept func(from, to *node, message []byte, deliver func()) bool
+
 	// timing has the default ownership lease. Only an operator evicts a member, unless the scenario changes it.
 	timing ownership.Timing
 	scale  replication.Scale
 	rings  map[string]*ring.Ring // by their members
 	// beforeQuotas is set while no node has durable limits.
 	beforeQuotas bool
+	// conserves is set if the scenario has limits with on_cut: conserve.
+	conserves bool
 
 	hosts []*host
 	// latest is the newest configuration that any node has.
 	latest  *ownership.Config
 	configs map[ownership.Version]bool // all so far
 	callers
-	ordinaryKeys []*ordinaryKey
+	ordinaryKeys  []*ordinaryKey
+	conservedKeys []*conservedKey
 	// hadFailover is set once a process has ended without a handoff, or a member was taken for down.
 	hadFailover bool
 	// confirmed says of which partitions an owner has confirmed a call.
@@ -61,6 +68,8 @@ type world struct {
 // conditions describe the network and the disks. Each delay is random, up to the given time.
 type conditions struct {
 	latency, diskLatency time.Duration
+	// bookDelay is not random. It is added to each write of a ledger, but not to those of a member record.
+	bookDelay time.Duration
 	// scheduling delays a goroutine that can run.
 	scheduling time.Duration
 	// loss is the probability that a request or a reply is lost, and also that it is very late.
