@@ -207,6 +207,11 @@ func (s *shard) correctLabel(e *cell, call *Call, l label) {
 	}
 }
 
+// mayBeConserved reports whether e is essential because a call has said so, and not merely because its group is unknown.
+func (s *shard) mayBeConserved(e *cell) bool {
+	return e.essential() && s.accountOf(e).place != unknownGroup
+}
+
 // adoptLabel gives e the origin and the label that its copy from another table has.
 func (s *shard) adoptLabel(e *cell, o Origin, l label) {
 	// An earlier release drops the origin, which then reads as 0. The higher one is the real one.
@@ -218,7 +223,7 @@ func (s *shard) adoptLabel(e *cell, o Origin, l label) {
 	}
 
 	// Of two copies that were counted apart, one may have been conserved.
-	if s.loading && e.essential() && s.accountOf(e).place != unknownGroup {
+	if s.loading && s.mayBeConserved(e) {
 		l.rank = rankEssential
 	}
 

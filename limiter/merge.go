@@ -50,6 +50,10 @@ func (s *shard) mergeCell(now Instant, e *labeledCell, p *snapshot) {
 		// The two copies are never added up, because both may come from one state that was sent twice.
 		existing := s.cells.at(at)
 		replaces := p.incremental || existing.expires.passed(now.Mono) || e.outlasts(existing, now)
+		if !p.incremental && s.mayBeConserved(existing) && debtsAreUnordered(&e.cell, existing) {
+			e.coverDebt(existing)
+			replaces = true
+		}
 		if !replaces {
 			return
 		}
@@ -150,6 +154,59 @@ func (e *cell) outlasts(other *cell, now Instant) bool {
 	default:
 		return cooldownStateOf(e.state).end() > cooldownStateOf(other.state).end()
 	}
+}
+
+// debtsAreUnordered reports whether a and b are buckets of which the older has the larger debt. Which of
+// them owes more now depends on the limit, which a cell does not store.
+func debtsAreUnordered(a, b *cell) bool {
+	if !a.algorithm().isBucket() {
+		return false
+	}
+	x := bucketOf(a.state)
+	y := bucketOf(b.state)
+	byDebt := cmp.Or(cmp.Compare(x.spent, y.spent), cmp.Compare(x.fraction, y.fraction))
+	return byDebt*cmp.Compare(x.last, y.last) < 0
+}
+
+// coverDebt gives the bucket at e a debt that is at least its own and that of other.
+//
+// Their expiries cannot tell which debt is larger. A refund leaves the expiry as it was, and a limit that is
+// reduced by escrow delays it. But an expiry is never early, so it does bound what is left of the older debt.
+func (e *cell) coverDebt(other *cell) {
+	newer := *e
+	older := *other
+	if bucketOf(older.state).last > bucketOf(newer.state).last {
+		newer, older = older, newer
+	}
+
+	debt := bucketOf(newer.state)
+	if left := older.mostOwedAt(debt.last); left > debt.spent {
+		debt.spent = left
+		debt.fraction = 0
+	}
+
+	e.state = debt.state()
+	e.expires = max(newer.expires, older.expires)
+	e.pace = newer.pace
+	e.flags = e.flags&^(lowered|raised) | newer.flags&(lowered|raised)
+}
+
+// mostOwedAt returns how many units the bucket at e would owe at mono, rounded up, if its debt drained evenly
+// until its expiry. mono is after its last charge.
+func (e *cell) mostOwedAt(mono int64) int64 {
+	if e.expires.passed(mono) {
+		return 0
+	}
+
+	b := bucketOf(e.state)
+	units := uint64(b.spent)
+	if b.fraction > 0 {
+		units++
+	}
+
+	life := uint64(e.expires.remaining(b.last))
+	drained, _ := mul128(units, uint64(mono-b.last)).quoRem(life)
+	return int64(min(units-drained, maxSpent))
 }
 
 // mergeHolders adds the holders of h to those that the shard has for the same limit.
