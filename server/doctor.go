@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/httpapi/request"
 	"github.com/murmurate/murmurate/internal/doctor"
 	"github.com/murmurate/murmurate/internal/node"
 )
@@ -26,7 +25,7 @@ func (s *Server) showDoctor(cfg *config.Config) {
 		for _, t := range cfg.HTTP.Tokens {
 			access.Named = append(access.Named, t.Values())
 		}
-		trusted := (*request.ClientAddress)(s.client).Trusted()
+		trusted := s.client.Trusted()
 		return slices.Concat(found, access.Findings(), doctor.Proxies(trusted), s.configFindings(cfg))
 	})
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
@@ -65,13 +66,10 @@ func evictFrom(node *murmurate.Node) func(id string, force bool) error {
 // false from the start of Drain. A failed reload does not affect it, because the previous
 // configuration stays in effect.
 func (s *Server) Readiness() httpapi.Readiness {
-	node := s.node.Readiness()
+	r := s.node.Readiness()
 	own, ready := s.ownConditions()
-	r := httpapi.Readiness{Ready: node.Ready && ready, Alone: node.Alone}
-	for _, c := range node.Conditions {
-		r.Conditions = append(r.Conditions, httpapi.Condition(c))
-	}
-	r.Conditions = append(r.Conditions, own...)
+	r.Ready = r.Ready && ready
+	r.Conditions = slices.Concat(r.Conditions, own)
 	return r
 }
 

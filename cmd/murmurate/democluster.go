@@ -134,7 +134,7 @@ func (c *demoCluster) addControls(ctx context.Context) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	for _, m := range c.members {
-		(*server.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
+		m.server.Load().SetDemoControls(c.controls(ctx, m))
 	}
 }
 

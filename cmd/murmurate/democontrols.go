@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/observe/dashboard"
-	"github.com/murmurate/murmurate/server"
 )
 
 // demoNode is a node in the answers of /ui/api/demo.
@@ -74,6 +73,6 @@ func (c *demoCluster) restart(ctx context.Context, m *demoMember) error {
 	if err := c.start(ctx, m, *m.address.Load(), anyPort); err != nil {
 		return err
 	}
-	(*server.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
+	m.server.Load().SetDemoControls(c.controls(ctx, m))
 	return nil
 }

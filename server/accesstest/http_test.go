@@ -11,7 +11,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/observe/dashboard"
-	"github.com/murmurate/murmurate/server"
 )
 
 // rule says who may make a call.
@@ -130,7 +129,7 @@ var rules = []rule{
 
 func TestEveryRouteHasARule(t *testing.T) {
 	t.Parallel()
-	for _, r := range (*server.Server)(start(t).Server.Server).Routes() {
+	for _, r := range start(t).Routes() {
 		route := r.Method + " " + r.Path
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.route == route }) {
 			t.Errorf("%s has no rule: say in this test who may call it, inside and outside a scope", route)

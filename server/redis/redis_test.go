@@ -157,7 +157,7 @@ func TestCrashClosesConnections(t *testing.T) {
 	}
 	c := dial(t, s, nil)
 	c.expect("PING", "+PONG")
-	s.Server.Crash()
+	s.Crash()
 	if got, err := c.do("PING"); err == nil {
 		t.Errorf("got %q after the crash", got)
 	}
