@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { launchChromium, startDemo } from './programs.js';
 
-const root = fileURLToPath(new URL('../../../..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 const path = join(root, 'docs/images/dashboard.png');
 const maxBytes = 250_000;
 const seconds = Number(process.argv[2] ?? 105);
