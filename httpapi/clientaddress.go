@@ -6,7 +6,7 @@ import (
 
 // NoProxies means that clients connect directly, so forwarding headers are ignored. It must be the
 // only element of TrustedProxies.
-const NoProxies = "none"
+const NoProxies = request.NoProxies
 
 // ClientAddressOptions says which proxies a [ClientAddress] trusts.
 type ClientAddressOptions = request.ClientAddressOptions

@@ -16,7 +16,6 @@ import (
 // root is the module's folder, seen from here.
 const root = ".."
 
-// The table repeats the values of limiter.Algorithm, so a row could end up with the wrong algorithm.
 func TestRowsMatchTheAlgorithms(t *testing.T) {
 	t.Parallel()
 	constants := algorithmConstants(t)

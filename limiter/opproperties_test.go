@@ -7,7 +7,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// The table repeats the values of limiter.Op, so a row could end up with the wrong operation.
 func TestRowsMatchTheOperations(t *testing.T) {
 	t.Parallel()
 	for i := range 256 {

@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// noProxies is httpapi.NoProxies.
-const noProxies = "none"
+// NoProxies, as the only trusted proxy, trusts none.
+const NoProxies = "none"
 
 // ClientAddressOptions configures which proxies a [ClientAddress] trusts, and how it turns
 // addresses into keys.
@@ -38,9 +38,9 @@ func NewClientAddress(o ClientAddressOptions) (*ClientAddress, error) {
 	c := &ClientAddress{prefixes: DefaultPrefixes}
 	var networks []netip.Prefix
 	for i, written := range o.TrustedProxies {
-		if written == noProxies {
+		if written == NoProxies {
 			if len(o.TrustedProxies) > 1 {
-				fail("TrustedProxies[%d]: %q stands alone: remove it, or all the others", i, noProxies)
+				fail("TrustedProxies[%d]: %q stands alone: remove it, or all the others", i, NoProxies)
 			}
 			continue
 		}

@@ -4,7 +4,7 @@
 //	import _ "github.com/murmurate/murmurate/server/redis"
 //
 // A server then answers Redis clients on redis.listen, with the tokens and certificates of its
-// HTTP API; it speaks RESP2 and RESP3. The package is separate so that other programs do not link the
+// HTTP API. It speaks RESP2 and RESP3. The package is separate so that other programs do not link the
 // protocol. Its names can change in any release.
 //
 // # One command
