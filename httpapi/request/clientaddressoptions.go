@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// NoProxies, as the only trusted proxy, trusts none.
+// NoProxies is the only entry of a list of trusted proxies that trusts none.
 const NoProxies = "none"
 
 // ClientAddressOptions configures which proxies a [ClientAddress] trusts, and how it turns
