@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -121,17 +122,22 @@ func TestCallerThatLeavesIsDeniedAndHoldsNoSlot(t *testing.T) {
 	testkit.Eventually(t, "the slot is released", func() bool { return batches.Load() == 2 && used(t, node, "jobs", "k") == 0 })
 }
 
+// The test runs on virtual time, because a stall of the machine would rightly let a lease lapse.
 func TestLeases(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testLeases)
+}
+
+func testLeases(t *testing.T) {
 	const ttl = 1500 * time.Millisecond
 	node, api := startAPI(t, policy.Policy{Name: "jobs", Limits: slots(1, ttl)}, policy.Policy{Name: "api", Limits: hourly(1)})
 	var down atomic.Bool
-	c := connect(t, client.Options{}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	c := connectInMemory(t, client.Options{Token: checkToken}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if down.Load() && r.URL.Path == batchPath {
 			panic(http.ErrAbortHandler)
 		}
 		api.ServeHTTP(w, r)
-	})))
+	}))
 	if _, _, err := c.Acquire(t.Context(), policy.Request{Policy: "api", Key: "k"}); !errors.Is(err, policy.ErrInput) {
 		t.Errorf("without a concurrency limit: %v", err)
 	}

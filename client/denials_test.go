@@ -3,10 +3,8 @@ package client_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,7 +15,6 @@ import (
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/testkit"
-	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -35,21 +32,13 @@ type flooded struct {
 func withFlooded(t *testing.T, o client.Options, limits []limiter.Limit, test func(t *testing.T, f *flooded)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &flooded{t: t}
-		host := memnet.New(1).Host(netip.MustParseAddr("127.0.0.1"))
 		var api http.Handler
 		f.node, api = startAPI(t, policy.Policy{Name: "api", Limits: limits})
-		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		o.Token = adminToken
+		f.Client = connectInMemory(t, o, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			f.requests.Add(1)
 			api.ServeHTTP(w, r)
-		})}
-		go server.Serve(testkit.Value(host.Listen(7380)))
-		t.Cleanup(func() { server.Close() })
-
-		o.Addresses = []string{"127.0.0.1:7380"}
-		o.Token = adminToken
-		o.Logger = slog.New(slog.DiscardHandler)
-		f.Client = testkit.Value(client.NewDialing(o, host.DialContext))
-		t.Cleanup(func() { f.Close(context.Background()) })
+		}))
 		test(t, f)
 	})
 }

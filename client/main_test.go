@@ -5,12 +5,14 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
@@ -109,4 +111,18 @@ func TestLinksOnlyWhatItNeeds(t *testing.T) {
 			t.Errorf("the client links %s", module)
 		}
 	}
+}
+
+// connectInMemory returns a client that reaches h over a simulated network, for a synctest bubble.
+func connectInMemory(t testing.TB, o client.Options, h http.Handler) *client.Client {
+	host := memnet.New(1).Host(netip.MustParseAddr("127.0.0.1"))
+	server := &http.Server{Handler: h}
+	go server.Serve(testkit.Value(host.Listen(7380)))
+	t.Cleanup(func() { server.Close() })
+
+	o.Addresses = []string{"127.0.0.1:7380"}
+	o.Logger = slog.New(slog.DiscardHandler)
+	c := testkit.Value(client.NewDialing(o, host.DialContext))
+	t.Cleanup(func() { c.Close(context.Background()) })
+	return c
 }
