@@ -61,6 +61,7 @@ type outcome struct {
 	most   float64
 	sides  []*harness.Tally
 	keys   []string
+	healed time.Time     // the end of the split
 	agreed time.Duration // from the end of the split until all nodes agreed
 }
 
@@ -129,7 +130,7 @@ func (b *bridgedCluster) suffer(t *testing.T, c cut, lasts time.Duration) []*out
 	agreed := time.Since(healed)
 	outcomes := make([]*outcome, len(onCut))
 	for i, policy := range onCut {
-		outcomes[i] = &outcome{policy: policy.name, most: policy.most, keys: keys, agreed: agreed}
+		outcomes[i] = &outcome{policy: policy.name, most: policy.most, keys: keys, healed: healed, agreed: agreed}
 		for _, traffic := range loads[i] {
 			outcomes[i].sides = append(outcomes[i].sides, traffic.Stop())
 		}
@@ -212,13 +213,28 @@ func (o *outcome) check(t *testing.T, lasts, within time.Duration) {
 		for _, err := range side.Failed[:min(len(side.Failed), 5)] {
 			t.Errorf("side %d: %v", i+1, err)
 		}
-		if side.Slowest > within+side.Stood {
-			t.Errorf("side %d took %v to answer", i+1, side.Slowest)
+		for _, late := range side.Late {
+			if late.Took > o.longestWait(late.Began, within)+side.Stood {
+				t.Errorf("side %d took %v to answer, from %v after the split's end", i+1, late.Took, late.Began.Sub(o.healed))
+				break
+			}
 		}
 		if side.Admitted() == 0 && len(o.keys) >= 20 {
 			t.Errorf("%s: side %d admitted nothing", o.policy, i+1)
 		}
 	}
+}
+
+// longestWait returns how long a check may take that began then, given the bound during the split.
+//
+// When the split ends, an owner can answer its callers while its dial to the standby, which began just
+// before, has yet to time out. A conserved check needs that standby, and waits for an owner that answers.
+func (o *outcome) longestWait(began time.Time, within time.Duration) time.Duration {
+	meetsTheEnd := began.Add(within).After(o.healed)
+	if o.policy == "conserve" && meetsTheEnd {
+		return within + timing.DialTimeout
+	}
+	return within
 }
 
 // excessive lists some keys that were admitted too often, by side.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/socketerr"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/timing"
 )
 
 const (
@@ -62,10 +63,18 @@ type Tally struct {
 	Failed  []error // of checks without a decision
 	again   int     // checks whose node was killed, and that were asked anew
 	Slowest time.Duration
-	lasted  time.Duration
+	// Late are the checks that took longer than the default wait for an owner.
+	Late   []LateCheck
+	lasted time.Duration
 	// Stood is the longest that a node took to say whether it is ready: it, or the
 	// whole machine, stood still.
 	Stood time.Duration
+}
+
+// LateCheck is when a late check began, and how long it took.
+type LateCheck struct {
+	Began time.Time
+	Took  time.Duration
 }
 
 // PerKey is what the callers of one key saw.
@@ -225,6 +234,9 @@ func (l *Traffic) ask(key string) {
 	}
 	l.tally.Keys[key] = k
 	l.tally.Slowest = max(l.tally.Slowest, took)
+	if took > timing.Deadline {
+		l.tally.Late = append(l.tally.Late, LateCheck{Began: began, Took: took})
+	}
 }
 
 // Turns waits until every key has been asked so many times from now on.
