@@ -17,5 +17,5 @@
 //   - overrides replicates the overrides that are set at run time.
 //   - clock chooses the time by which windows begin and end.
 //
-// docs/internals/architecture.md leads to their designs.
+// design/architecture.md leads to their designs.
 package cluster

@@ -17,7 +17,7 @@ import (
 var (
 	repository = os.DirFS("..")
 	ownURL     = regexp.MustCompile(`^https://github\.com/murmurate/murmurate/(?:blob|tree)/main`)
-	manualPath = regexp.MustCompile(`docs/[\w/-]+\.[a-z]+(?:#[\w-]+)?`)
+	manualPath = regexp.MustCompile(`(?:docs|design)/[\w/-]+\.[a-z]+(?:#[\w-]+)?`)
 )
 
 // unchecked are templates, whose links are checked in the pages that they generate, and files that must not change.

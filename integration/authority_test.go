@@ -20,7 +20,7 @@ var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAu
 // default, each side then admits whole limits, and the bounds of shorter splits no longer apply.
 const longerThanAnySplit = time.Hour
 
-// Invariants I3 and I4 in docs/internals/cluster-runtime.md:
+// Invariants I3 and I4 in design/cluster-runtime.md:
 // At no instant do two nodes decide for a key by its whole limit, however the
 // network falls apart, nodes crash and come back, here or elsewhere.
 func TestOneAuthority(t *testing.T) {

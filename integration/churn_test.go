@@ -42,7 +42,7 @@ func footprintOf(n *testcluster.Node, m *observe.Metrics) footprint {
 	return footprint{runtime.NumGoroutine(), series, len(n.Members()), memory.HeapAlloc}
 }
 
-// Invariant I14 in docs/internals/cluster-runtime.md:
+// Invariant I14 in design/cluster-runtime.md:
 // Nodes that join and leave, each under a name of its own, leave nothing behind
 // on the one that stays. E2E_CYCLES says how many; "e2e/long/run churn" has 1,000.
 //

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// Invariant I12 in docs/internals/cluster-runtime.md:
+// Invariant I12 in design/cluster-runtime.md:
 // A slot is granted when the owner's standby has it, so a crash in the very
 // next moment frees none: nor does the crash of that standby after it.
 func TestSlotsSurviveCrashes(t *testing.T) {
@@ -40,7 +40,7 @@ func TestSlotsSurviveCrashes(t *testing.T) {
 	}, atOnce("api", slots))
 }
 
-// Invariant I12 in docs/internals/cluster-runtime.md:
+// Invariant I12 in design/cluster-runtime.md:
 // Slots that the smaller side of a network split has granted count when it has healed, and are renewed
 // and released as any others.
 func TestSlotsSurviveSplits(t *testing.T) {

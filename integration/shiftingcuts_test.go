@@ -33,7 +33,7 @@ const (
 	longSplit = 15 * time.Second
 )
 
-// Invariants I3 and I13 in docs/internals/cluster-runtime.md:
+// Invariants I3 and I13 in design/cluster-runtime.md:
 // Network splits that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts. After a long split, a key keeps the highest count of any side.
 func TestShiftingCuts(t *testing.T) {

@@ -3,7 +3,7 @@ package limiter
 import "time"
 
 // This file lets one bucket be checked under different limits, and settled under earlier ones.
-// "A bucket whose limit changes" in DESIGN.md explains the rules. The comments use these terms:
+// "A bucket whose limit changes" in design/limiter.md explains the rules. The comments use these terms:
 //
 //   - The whole debt is what the cell stores. It drains at the cell's [pace].
 //   - The visible debt is the part of it that counts against the limit of a call. Suppose that a key

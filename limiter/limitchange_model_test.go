@@ -71,7 +71,7 @@ type changeModel struct {
 	open    []openReceipt
 	// settles allows receipts, and extras lets them cost more than their estimates.
 	settles, extras bool
-	// slack is what the high limit may miss after a debt under the low one; see DESIGN.md.
+	// slack is what the high limit may miss after a debt under the low one; see design/limiter.md.
 	slack int64
 	// refunded is the units from before the latest change that were refunded out of such a debt.
 	refunded int64

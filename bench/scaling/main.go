@@ -1,4 +1,4 @@
-// Scaling simulates clusters of 3 to 100 nodes, and prints the figures for docs/internals/scaling.md.
+// Scaling simulates clusters of 3 to 100 nodes, and prints the figures for design/scaling.md.
 package main
 
 import (

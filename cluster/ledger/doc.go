@@ -1,5 +1,5 @@
 // Package ledger keeps the durable counts of a node: it decides their calls, and stores and
-// replicates the outcome. docs/internals/ledger.md explains the design and why it is exact.
+// replicates the outcome. design/ledger.md explains the design and why it is exact.
 //
 // Applications do not need this package, and its names can change in any release.
 //

@@ -1,7 +1,7 @@
 package ledger
 
 // combine returns a book with the records of a and b, on the branch of a. It may share their entries.
-// The cases are those of the table under "Versions" in docs/internals/ledger.md.
+// The cases are those of the table under "Versions" in design/ledger.md.
 func combine(a, b *Book, now int64, policies Policies) *Book {
 	a = a.inCurrentGenerations(now, policies)
 	b = b.inCurrentGenerations(now, policies)

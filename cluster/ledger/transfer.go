@@ -9,7 +9,7 @@ import (
 
 // A transfer moves the usage of open periods from a source to a destination, which may have another owner. Each
 // of the two keeps a running total for the source's period: of what it has released, or has received. A step
-// names the total to reach, and applies only the difference. See "Spellings of a key" in docs/internals/ledger.md.
+// names the total to reach, and applies only the difference. See "Spellings of a key" in design/ledger.md.
 
 // Offer is what the source of a transfer has of one durable limit.
 type Offer struct {

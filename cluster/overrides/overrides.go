@@ -77,7 +77,7 @@ type Options struct {
 
 // Overrides is a replicated map from subjects to the overrides set at run time. Every node
 // holds the whole map and sends each change to the others. The highest version wins. See
-// docs/internals/cluster-runtime.md.
+// design/cluster-runtime.md.
 //
 // It is safe for concurrent use.
 type Overrides struct {

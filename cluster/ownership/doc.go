@@ -1,5 +1,5 @@
 // Package ownership decides which node may count each partition of the keys.
-// docs/internals/ownership.md describes the protocol and argues its safety.
+// design/ownership.md describes the protocol and argues its safety.
 //
 // Applications do not need this package, and its names can change in any release.
 //

@@ -88,7 +88,7 @@ func (g *group) missing(id ID) bool {
 }
 
 // quorumExited reports whether the chain has ended for good: every node that could continue it is
-// either reachable or has exited. docs/internals/ownership.md argues this under "Why it is safe".
+// either reachable or has exited. design/ownership.md argues this under "Why it is safe".
 func (g *group) quorumExited() bool {
 	if len(g.witnessed) == 0 {
 		return false

@@ -1,6 +1,6 @@
 // Package replication runs the ownership core on a node. It feeds the [ownership.Machine]
 // with time, peers and messages, and carries out what that asks for on the counter
-// tables, the network and the disk. docs/internals/ownership.md describes the protocol.
+// tables, the network and the disk. design/ownership.md describes the protocol.
 //
 // Applications do not need this package, and its names can change in any release.
 //

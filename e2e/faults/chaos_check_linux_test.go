@@ -48,7 +48,7 @@ const (
 // The last two are the same quota, without and with on_unreachable: share.
 var chaosLimited = []string{"available", "conserve", "durable", "shared"}
 
-// How many times an available limit may be admitted; see docs/internals/ownership.md.
+// How many times an available limit may be admitted; see design/ownership.md.
 const (
 	exactFactor    = 1   // joins and leaves
 	twoWayFactor   = 1.5 // a two-way split
@@ -385,7 +385,7 @@ func (r *chaosRecord) checkKey(calls []chaosCall) (count int, exception string) 
 	return len(admitted), ""
 }
 
-// exceptionFor names the exception in docs/internals/ownership.md that applies to a key
+// exceptionFor names the exception in design/ownership.md that applies to a key
 // with these admissions, or returns "". None applies to durable limits, because
 // no fault loses more than one disk.
 func exceptionFor(admitted []chaosCall, faults []*chaosFault) string {

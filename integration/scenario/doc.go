@@ -99,7 +99,7 @@
 // # Invariants
 //
 // These are checked after every command, after every decision, and every 100 ms.
-// The first violation ends the run. The numbers are those of docs/internals/cluster-runtime.md.
+// The first violation ends the run. The numbers are those of design/cluster-runtime.md.
 //
 //   - I1 In a healthy cluster, even while nodes join and leave, owners decide
 //     every check, and in every interval they admit no more than the limit

@@ -16,7 +16,7 @@ import (
 func TestGuaranteesAreHeld(t *testing.T) {
 	t.Parallel()
 	tests := testNames(t)
-	for _, page := range []string{"docs/internals/evidence.md", "docs/internals/ownership.md", "docs/internals/cluster-runtime.md"} {
+	for _, page := range []string{"design/evidence.md", "design/ownership.md", "design/cluster-runtime.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

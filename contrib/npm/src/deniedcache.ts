@@ -1,4 +1,4 @@
-// Answers a call that is far over its limit without asking a node. See docs/internals/hot-keys.md.
+// Answers a call that is far over its limit without asking a node. See design/hot-keys.md.
 import { performance } from 'node:perf_hooks';
 import * as timers from 'node:timers';
 

@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-const evidencePage = "docs/internals/evidence.md"
+const evidencePage = "design/evidence.md"
 
 var citedTest = regexp.MustCompile(`\b(Test|Fuzz)[A-Z0-9]\w*`)
 

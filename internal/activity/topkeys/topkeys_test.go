@@ -210,7 +210,7 @@ func TestZipfTop20(t *testing.T) {
 	}
 }
 
-// The figures in docs/internals/evidence.md.
+// The figures in design/evidence.md.
 func TestSizeOfTheError(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []int{keptKeys, keptKeys + 1, 300, 3000, 200_000} {

@@ -1,5 +1,5 @@
 // Package backupfile reads and writes backup files, and defines what a backup or a restore
-// reports. docs/internals/formats.md specifies the format.
+// reports. design/formats.md specifies the format.
 //
 // A file is a signature, a format number and a sequence of blocks: the [Manifest], the
 // ledger's entries, and a SHA-256 checksum of everything before it. [Writer] and [Scan] hold

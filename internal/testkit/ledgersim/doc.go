@@ -5,7 +5,7 @@
 // ledger, share and counter tables. The simulator supplies their time and goroutines (system.go), their
 // sessions (network.go) and their store (disk.go). The membership (gossip.go) and the router (router.go,
 // check.go, share.go) are models. The nodes do not synchronize their clocks.
-// docs/internals/ledger.md explains the terms.
+// design/ledger.md explains the terms.
 //
 // Callers (callers.go) make checks, settlements and resets during faults (faults.go). Then the faults
 // end, the callers repeat their open calls, and package audit compares what they saw with the

@@ -10,5 +10,5 @@
 // on such evidence, and never because a peer lacks it.
 //
 // An argument named now is the time on the node's monotonic clock, and wall is the system clock's.
-// The package does not interpret values. See docs/internals/cluster-runtime.md for what is not promised.
+// The package does not interpret values. See design/cluster-runtime.md for what is not promised.
 package replica
