@@ -188,7 +188,7 @@ func TestDocsShowTheExampleFiles(t *testing.T) {
 	if !strings.Contains(read("docs/start/tutorial.md"), "```go\npackage main\n"+code+"```") {
 		t.Error("docs/start/tutorial.md differs from examples/quickstart/main.go")
 	}
-	if !strings.Contains(read("README.md"), "```yaml\n"+read("examples/murmurate.yaml")+"```") {
-		t.Error("README.md differs from examples/murmurate.yaml")
+	if !strings.Contains(read("docs/start/tutorial.md"), "```yaml\n"+read("examples/murmurate.yaml")+"```") {
+		t.Error("docs/start/tutorial.md differs from examples/murmurate.yaml")
 	}
 }

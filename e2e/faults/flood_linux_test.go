@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// readmeLogins is the limit of the README's policy "login".
-	readmeLogins = 5
-	// customerPolicies are added to the README's. A request for /v1/export falls under two policies.
+	// exampleLogins is the limit of the policy "login" in examples/murmurate.yaml.
+	exampleLogins = 5
+	// customerPolicies are added to the example's. A request for /v1/export falls under two policies.
 	customerPolicies = `  - name: plan
     match: {path: /reports}
     key: [header:X-Api-Key]
@@ -84,7 +84,7 @@ type keyFlood struct {
 	users    atomic.Int64
 }
 
-// start runs daemons with data directories and the README's policies.
+// start runs daemons with data directories and the policies of examples/murmurate.yaml.
 func (size floodSize) start(t *testing.T, nodes int, morePolicies string, env ...string) *keyFlood {
 	config := string(testkit.Value(os.ReadFile("../../examples/murmurate.yaml"))) + morePolicies
 	o := floodOptions{ClusterOptions: harness.ClusterOptions{Size: nodes, Disks: true, Config: config, Env: append(env, size.sizing())}}
@@ -202,21 +202,21 @@ func (f *keyFlood) spendLogins(who string, attempts int) (requests []string) {
 	}
 	least := slices.Min(admitted)
 	most := slices.Max(admitted)
-	f.Require(least == readmeLogins && most == readmeLogins, "%s got %d to %d logins, want %d", who, least, most, readmeLogins)
+	f.Require(least == exampleLogins && most == exampleLogins, "%s got %d to %d logins, want %d", who, least, most, exampleLogins)
 	return requests
 }
 
 // loginsDuring requires that logins work as usual during a flood, and after the event that follows it.
 func (f *keyFlood) loginsDuring(via []*harness.Node, event func(*spike)) {
 	// These addresses are not denied yet, so that only their counters can deny them later.
-	spent := f.spendLogins("before the flood, addresses", readmeLogins)
+	spent := f.spendLogins("before the flood, addresses", exampleLogins)
 	light := startBystanders(f.T, 50, f.firstLogins(via))
 	s := f.flood(via, "/v1/items")
 	f.fill(s)
 	event(s)
 
 	f.requireAdmitted("first logins at full nodes", inTurn(100, f.firstLogins(via)))
-	f.spendLogins("new abusers", 2*readmeLogins)
+	f.spendLogins("new abusers", 2*exampleLogins)
 	again := inTurn(len(spent), func(i int) bulkCounts { return postCounted(via[i%len(via)], "/v1/check", spent[i]) })
 	f.Require(again.denied == len(spent), "addresses that were spent before the flood: %v; want all denied", again)
 	light.stop()
