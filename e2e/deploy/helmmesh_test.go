@@ -68,7 +68,7 @@ func TestDeployHelmMeshUpgrades(t *testing.T) {
 		apply(persistent, "meshBypass: never", meshPorts{}) // a release that runs without the ports
 		apply(persistent, "", meshPorts{})
 
-		// The two rollouts in docs/upgrading.md, with an unrelated upgrade between them.
+		// The two rollouts in docs/guides/kubernetes.md, with an unrelated upgrade between them.
 		outbound := meshPorts{"", "", "", "7381,7382"}
 		apply(persistent, `podAnnotations: {config.linkerd.io/skip-outbound-ports: "7381,7382"}`, outbound)
 		apply(persistent, "", outbound)

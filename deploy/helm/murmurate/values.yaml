@@ -99,7 +99,7 @@ networkPolicy:
   mesh: none
 
 # Whether pod annotations keep the gossip and peer ports out of Istio's and Linkerd's sidecars.
-# Read docs/upgrading.md before you change this for a release that runs in a mesh.
+# For a release that runs in a mesh, first read docs/guides/kubernetes.md#bypass-a-service-mesh.
 #   auto    helm install adds the ports, and helm upgrade keeps those that the release has.
 #           Argo CD and helm template cannot see the release, and add none.
 #   always  The ports are added to any that podAnnotations lists.
