@@ -45,7 +45,7 @@ app.listen(Number(process.env.PORT), '127.0.0.1');
 
 func TestDeployGoAndExpressShareTheGuidesLimit(t *testing.T) {
 	harness.Deployment(t)
-	_, section, _ := strings.Cut(harness.ReadFile(t, "../../docs/guides/library.md"), "\n### Share a counter between services\n")
+	_, section, _ := strings.Cut(harness.ReadFile(t, "../../docs/guides/go.md"), "\n### Share a counter between services\n")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```\\s*```js\n(.*?)```").FindStringSubmatch(section)
 	if blocks == nil {
 		t.Fatal("the guide's section lacks a Go and a JavaScript block")

@@ -30,7 +30,7 @@ func TestLimitsOutlastADeploy(t *testing.T) {
 func TestGuideShowsTheRouteFunctionThatIsTested(t *testing.T) {
 	t.Parallel()
 	function := regexp.MustCompile(`(?s)func gorillaRoute.*?\n}\n`)
-	shown := function.Find(testkit.Value(os.ReadFile("../../docs/guides/library.md")))
+	shown := function.Find(testkit.Value(os.ReadFile("../../docs/guides/go.md")))
 	tested := function.Find(testkit.Value(os.ReadFile("testdata/before/main.go")))
 	if len(shown) == 0 || !bytes.Equal(shown, tested) {
 		t.Errorf("the guide shows:\n%s\nThe program has:\n%s", shown, tested)

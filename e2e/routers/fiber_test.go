@@ -88,7 +88,7 @@ func TestGuideHasTheFiberRecipe(t *testing.T) {
 	source := string(testkit.Value(os.ReadFile("fiber_test.go")))
 	_, recipe, _ := strings.Cut(source, "\nfunc limitFailures")
 	recipe, _, _ = strings.Cut(recipe, "\n}\n")
-	guide := string(testkit.Value(os.ReadFile("../../docs/guides/library.md")))
+	guide := string(testkit.Value(os.ReadFile("../../docs/guides/go.md")))
 	if recipe == "" || !strings.Contains(guide, recipe) {
 		t.Errorf("the guide lacks:\n%s", recipe)
 	}
