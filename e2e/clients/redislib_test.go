@@ -239,7 +239,7 @@ func localAnswers(n *harness.Node) (total int) {
 // balancedRedisFleet starts three nodes behind the HAProxy configuration of the migration guide.
 // Their settings are the defaults, except for the database that only Laravel's funnel uses.
 func balancedRedisFleet(t *testing.T) (*harness.Cluster, harness.Balancer) {
-	_, config, _ := strings.Cut(string(testkit.Value(os.ReadFile("../../docs/guides/migrate-redis.md"))), "```haproxy\n")
+	_, config, _ := strings.Cut(string(testkit.Value(os.ReadFile("../../docs/guides/migrating.md"))), "```haproxy\n")
 	config, _, _ = strings.Cut(config, "```")
 	b := harness.NewBalancer(t)
 	listeners := map[string][]string{}

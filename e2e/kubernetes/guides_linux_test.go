@@ -15,7 +15,7 @@ import (
 const (
 	chartGuide   = "guides/kubernetes.md"
 	fleetGuide   = "guides/fleet.md"
-	envoyGuide   = "guides/migrate-envoy.md"
+	envoyGuide   = "guides/migrating.md"
 	upgradeGuide = "upgrading.md"
 )
 

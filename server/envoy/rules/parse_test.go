@@ -209,7 +209,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestExamplesOfTheDocumentation(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/envoy-rules.md")
+	page, err := os.ReadFile("../../../docs/reference/envoy.md")
 	testkit.Must(t, err)
 	blocks := regexp.MustCompile("(?s)```yml\n(domain:.*?)```").FindAllSubmatch(page, -1)
 	if len(blocks) < 3 {
