@@ -124,16 +124,16 @@ func TestExampleOfTheGatewaysPage(t *testing.T) {
 
 // The examples of the page on abuse can be pasted as they are. The only warning
 // is one that the page explains.
-func TestExamplesOfTheSecurityPage(t *testing.T) {
+func TestExamplesOfTheAbusePage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/guides/security.md")
+	page, err := os.ReadFile("../docs/guides/abuse.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	blocks := yamlBlock.FindAllSubmatch(page, -1)
 	warned := 0
 	for _, block := range blocks {
-		c, err := load(readDocument("security.md", block[1]), Source{}, newFiles())
+		c, err := load(readDocument("abuse.md", block[1]), Source{}, newFiles())
 		if err != nil {
 			t.Errorf("%v in\n%s", err, block[1])
 			continue
@@ -145,7 +145,7 @@ func TestExamplesOfTheSecurityPage(t *testing.T) {
 			}
 		}
 	}
-	if len(blocks) < 5 || warned != 1 {
+	if len(blocks) < 6 || warned != 1 {
 		t.Errorf("%d examples, %d warnings", len(blocks), warned)
 	}
 }
