@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"regexp"
@@ -16,18 +17,27 @@ import (
 
 var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 
-// Every example of the pages on policies and plans can be pasted as it is.
+// identitySection returns the part of the page on policies that is about addresses, tokens and bodies.
+func identitySection(page []byte) []byte {
+	_, section, _ := bytes.Cut(page, []byte("\n## Identifying clients\n"))
+	section, _, _ = bytes.Cut(section, []byte("\n## "))
+	return section
+}
+
+// Every example of the pages on policies and billing can be pasted as it is.
 func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	plans, err := os.ReadFile("../docs/reference/plans.md")
+	billing, err := os.ReadFile("../docs/reference/billing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page = append(page, plans...)
+	// TestExamplesOfTheIdentitySection loads those examples, one of which has a warning.
+	page = bytes.Replace(page, identitySection(page), nil, 1)
+	page = append(page, billing...)
 	blocks := yamlBlock.FindAllSubmatch(page, -1)
 	if len(blocks) < 8 {
 		t.Errorf("only %d examples", len(blocks))
@@ -91,7 +101,7 @@ func TestNumbersOfThePoliciesPage(t *testing.T) {
 // The example of a file in policies_dir is one.
 func TestPolicyFileOfTheDocumentation(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reference/reloading.md")
+	page, err := os.ReadFile("../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,18 +73,19 @@ func TestPoliciesWithClaimsAndBodies(t *testing.T) {
 }
 
 // The only warning is the one about body:FIELD, which the page explains.
-func TestExamplesOfTheIdentityPage(t *testing.T) {
+func TestExamplesOfTheIdentitySection(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reference/identity.md")
+	page, err := os.ReadFile("../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks := yamlBlock.FindAllSubmatch(page, -1)
+	section := identitySection(page)
+	blocks := yamlBlock.FindAllSubmatch(section, -1)
 	if len(blocks) < 3 {
 		t.Errorf("only %d examples", len(blocks))
 	}
 	for _, block := range blocks {
-		c, err := load(readDocument("identity.md", block[1]), Source{}, newFiles())
+		c, err := load(readDocument("policies.md", block[1]), Source{}, newFiles())
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, block[1])
 		}
@@ -95,7 +96,7 @@ func TestExamplesOfTheIdentityPage(t *testing.T) {
 		}
 	}
 	for _, name := range root.fields["http"].fields["jwt"].names {
-		if !bytes.Contains(page, []byte("`"+name+"`")) {
+		if !bytes.Contains(section, []byte("`"+name+"`")) {
 			t.Errorf("http.jwt.%s is not explained", name)
 		}
 	}

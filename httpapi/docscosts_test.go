@@ -20,16 +20,18 @@ var (
 	curlCall  = regexp.MustCompile(`^curl localhost:7380(\S+) -d '(.*)'\n$`)
 )
 
-// The page on costs answers as it says: its policy is put in force, its calls
+// The section on costs answers as it says: its policy is put in force, its calls
 // are made, and what it shows of the answers is compared. Its Go code is that
 // of the examples.
 func TestCostsPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reference/costs.md")
+	page, err := os.ReadFile("../docs/reference/billing.md")
 	testkit.Must(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## Costs\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	var calls, answers []string
 	file := filepath.Join(t.TempDir(), "page.yaml")
-	for _, block := range pageBlock.FindAllStringSubmatch(string(page), -1) {
+	for _, block := range pageBlock.FindAllStringSubmatch(section, -1) {
 		switch block[1] {
 		case "yaml":
 			testkit.Must(t, os.WriteFile(file, []byte(block[2]), 0o600))

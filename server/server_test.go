@@ -25,8 +25,8 @@ func start(t *testing.T, configuration string) *server.Server {
 
 func TestLoginPolicyOfTheManualIgnoresAddedSpace(t *testing.T) {
 	t.Parallel()
-	page := string(testkit.Value(os.ReadFile("../docs/reference/identity.md")))
-	_, policies, _ := strings.Cut(page, "## Body fields\n\n```yaml\n")
+	page := string(testkit.Value(os.ReadFile("../docs/reference/policies.md")))
+	_, policies, _ := strings.Cut(page, "### Body fields\n\n```yaml\n")
 	policies, _, _ = strings.Cut(policies, "```")
 	app := start(t, policies).Middleware()(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 

@@ -48,11 +48,12 @@ var curl = regexp.MustCompile(`^curl (?:-X (\w+) )?'?localhost:7380([^\s']+)'?(?
 // Every command of the section on overrides at run time can be typed as it is.
 func TestOverrideExamplesOfTheDocumentation(t *testing.T) {
 	t.Parallel()
-	content, err := os.ReadFile("../../docs/reference/overrides.md")
+	content, err := os.ReadFile("../../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := string(content)
+	_, text, _ := strings.Cut(string(content), "\n## Overrides at run time\n")
+	text, _, _ = strings.Cut(text, "\n## ")
 	_, policies, _ := strings.Cut(text, "```yaml\n")
 	policies, _, _ = strings.Cut(policies, "```")
 	server := serveDocumented(t, policies)
