@@ -13,28 +13,50 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// guideExamples has the directory in examples/ of each guide.
-var guideExamples = map[string]string{
-	"api-plans": "plans", "llm-budgets": "llmsdk", "llm-proxy": "llm", "login-protection": "login",
-	"other-languages": "languages", "priority": "priority", "providers": "provider", "regions": "regions",
-	"teams": "teams",
+// A guide is the part of the manual that shows one example.
+type guide struct {
+	example string // a directory in examples/
+	page    string // a file in docs/guides/
+	section string // the title of a second-level heading, or "" for the whole page
+}
+
+// guides has each guide under the name of its subtests.
+var guides = map[string]guide{
+	"api-plans":        {example: "plans", page: "api-plans.md"},
+	"llm-budgets":      {example: "llmsdk", page: "llm-budgets.md", section: "Charge calls in your code"},
+	"llm-proxy":        {example: "llm", page: "llm-budgets.md", section: "Charge calls in a proxy"},
+	"login-protection": {example: "login", page: "abuse.md", section: "Logins"},
+	"other-languages":  {example: "languages", page: "other-languages.md"},
+	"priority":         {example: "priority", page: "recipes.md", section: "Give important traffic priority"},
+	"providers":        {example: "provider", page: "recipes.md", section: "Call a provider within its limits"},
+	"regions":          {example: "regions", page: "recipes.md", section: "Limit across regions"},
+	"teams":            {example: "teams", page: "teams.md"},
 }
 
 var fencedBlock = regexp.MustCompile("(?ms)^```([a-z]+)\n(.*?)^```$")
 
-// guideBlocks returns the matches of fencedBlock in a guide.
+// guideBlocks returns the matches of fencedBlock in the named guide.
 func guideBlocks(t *testing.T, name string) [][]string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/guides/" + name + ".md")
+	g := guides[name]
+	page, err := os.ReadFile("../../docs/guides/" + g.page)
 	testkit.Must(t, err)
-	return fencedBlock.FindAllStringSubmatch(string(page), -1)
+	text := string(page)
+	if g.section != "" {
+		_, rest, found := strings.Cut(text, "\n## "+g.section+"\n")
+		if !found {
+			t.Fatalf("%s has no section %q", g.page, g.section)
+		}
+		text, _, _ = strings.Cut(rest, "\n## ")
+	}
+	return fencedBlock.FindAllStringSubmatch(text, -1)
 }
 
 // Each block of code or configuration in a guide is part of its example.
 func TestGuidesQuoteTheirExamples(t *testing.T) {
 	t.Parallel()
-	for name, dir := range guideExamples {
-		files, err := filepath.Glob("../../examples/" + dir + "/*.*")
+	for name, g := range guides {
+		files, err := filepath.Glob("../../examples/" + g.example + "/*.*")
 		testkit.Must(t, err)
 		var source []byte
 		for _, file := range files {
@@ -44,7 +66,7 @@ func TestGuidesQuoteTheirExamples(t *testing.T) {
 		}
 		for _, block := range guideBlocks(t, name) {
 			if !slices.Contains([]string{"console", "sh", "text"}, block[1]) && !strings.Contains(squeeze(string(source)), squeeze(block[2])) {
-				t.Errorf("%s.md has code that examples/%s lacks:\n%s", name, dir, block[2])
+				t.Errorf("%s has code that examples/%s lacks:\n%s", g.page, g.example, block[2])
 			}
 		}
 	}
@@ -56,7 +78,7 @@ func TestGuidesQuoteTheirExamples(t *testing.T) {
 func TestGuides(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	for name := range guideExamples {
+	for name := range guides {
 		blocks := guideBlocks(t, name)
 		services := make(map[string]string)
 		for _, block := range blocks {

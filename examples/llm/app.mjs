@@ -1,5 +1,5 @@
 // Passes the calls of the OpenAI and Anthropic SDKs to a provider, and charges each team's budget.
-// See docs/guides/llm-proxy.md.
+// See docs/guides/llm-budgets.md.
 import { Readable } from 'node:stream';
 
 import express from 'express';
@@ -14,6 +14,7 @@ const readBody = express.raw({ type: () => true, limit: '32mb', inflate: false }
 /** @type {express.RequestHandler} */
 const limit = expressMiddleware({
   client,
+  policy: 'llm',
   attributes: (req) => ({ team: req.get('X-Team') }),
   charge: (req) => ({ costs: { input_tokens: req.body?.length ?? 0, output_tokens: MAX_TOKENS } }),
   settle: true,

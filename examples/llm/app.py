@@ -1,5 +1,5 @@
 """Passes the calls of the OpenAI and Anthropic SDKs to a provider, and charges each
-team's budget. See docs/guides/llm-proxy.md."""
+team's budget. See docs/guides/llm-budgets.md."""
 
 import json
 from collections.abc import AsyncIterator
@@ -60,6 +60,7 @@ def limit(app: ASGIApp) -> ASGIApp:
     return ASGIMiddleware(
         app,
         client=client,
+        policy="llm",
         attributes=lambda scope: {"team": Request(scope).headers.get("X-Team")},
         charge=estimate,
         settle=True,

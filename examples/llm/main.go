@@ -1,5 +1,5 @@
 // LLM passes the calls of the OpenAI and Anthropic SDKs to a provider, and charges each team's
-// budget for the tokens that the provider reports. See docs/guides/llm-proxy.md.
+// budget for the tokens that the provider reports. See docs/guides/llm-budgets.md.
 package main
 
 import (
@@ -32,6 +32,7 @@ func main() {
 		log.Fatal(err)
 	}
 	limit := httpapi.Middleware(limits, httpapi.ByHeader("X-Team"),
+		httpapi.WithPolicy("llm"),
 		httpapi.WithAttributes(func(r *http.Request, name string) string {
 			return map[string]string{"team": r.Header.Get("X-Team")}[name]
 		}),

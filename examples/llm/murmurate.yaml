@@ -2,6 +2,7 @@ node: {data_dir: data/llm}
 policies:
   - name: llm
     protect: true
+    match: {path: [/v1/chat/completions, /v1/messages]}
     key: [attr:team]
     require_key: true
     limits:

@@ -2,6 +2,7 @@ node: {data_dir: data/llmsdk}
 policies:
   - name: llm
     protect: true
+    match: {attribute: [{name: team}, {name: model}]}
     key: [attr:team]
     require_key: true
     store_keys: true

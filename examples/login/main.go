@@ -1,5 +1,5 @@
 // Login limits failed logins, and bans clients that probe for secrets.
-// See docs/guides/login-protection.md.
+// See docs/guides/abuse.md#logins.
 package main
 
 import (

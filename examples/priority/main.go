@@ -1,5 +1,5 @@
 // Priority floods a limit with low-priority calls, and counts the high-priority calls that
-// still pass. See docs/guides/priority.md.
+// still pass. See docs/guides/recipes.md#give-important-traffic-priority.
 package main
 
 import (

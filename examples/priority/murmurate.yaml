@@ -1,5 +1,6 @@
 policies:
   - name: backend
+    match: {attribute: [{name: priority}]}
     key: [global]
     limits: [{algorithm: token_bucket, rate: 100/s, burst: 100}]
     tiers:

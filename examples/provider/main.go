@@ -1,5 +1,5 @@
 // Provider is a worker that calls another API twice, within a limit that all workers share.
-// See docs/guides/providers.md.
+// See docs/guides/recipes.md#call-a-provider-within-its-limits.
 package main
 
 import (

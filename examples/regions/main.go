@@ -1,5 +1,5 @@
 // Regions checks a rate in its own region, and a quota in each customer's home region.
-// See docs/guides/regions.md.
+// See docs/guides/recipes.md#limit-across-regions.
 package main
 
 import (

@@ -40,7 +40,7 @@ policies:
       - {name: included, algorithm: quota, rate: 1/month, anchor_from: attr:billing_day, spill_to: credits}
       - {name: credits, algorithm: quota, rate: 0/lifetime, count_from: attr:credits_bought, max_count: 1M}
 
-  # The accounts team's, from docs/guides/login-protection.md and docs/guides/providers.md.
+  # The accounts team's, from docs/guides/abuse.md and docs/guides/recipes.md.
   - name: guessing
     match: {path: /login, method: POST}
     key: [trim(lower(attr:user)), ip]
