@@ -108,7 +108,7 @@ grpc:                       # Envoy's rate limit service, with the tokens and TL
   limit_header: RateLimit-Limit
   remaining_header: RateLimit-Remaining
   reset_header: RateLimit-Reset
-  xds:                      # rules from a management server, instead of domains_dir; see docs/reference/envoy-rules.md
+  xds:                      # rules from a management server, instead of domains_dir; see docs/reference/envoy.md#xds
     address: ""             # such as envoy-gateway:18001
     node_id: default
     node_metadata: ""       # KEY=VALUE,KEY=VALUE

@@ -197,7 +197,7 @@ func (c *compiler) rule(d *Descriptor, label string) *Rule {
 }
 
 // isAllowed reports whether a rule may name the algorithm. The error below and
-// docs/reference/envoy-rules.md list these.
+// docs/reference/envoy.md#algorithms list these.
 func isAllowed(a limiter.Algorithm) bool {
 	switch a {
 	case limiter.TokenBucket, limiter.SlidingWindow, limiter.SlidingLog, limiter.FixedWindow:

@@ -132,7 +132,7 @@ func (p *parser) unknownField(key *yaml.Node) {
 		p.errorf(key, "config error, unknown key '%s': write %s", key.Value, meant)
 		return
 	}
-	p.errorf(key, "config error, unknown key '%s': remove it, or use a field from docs/reference/envoy-rules.md", p.show(key.Value))
+	p.errorf(key, "config error, unknown key '%s': remove it, or use a field from docs/reference/envoy.md#rule-files", p.show(key.Value))
 }
 
 // meantField returns the field that differs from an unknown one only in case, punctuation or a final s, or "".

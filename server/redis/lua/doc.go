@@ -10,5 +10,5 @@
 // The globals and libraries are read-only, as in Redis. All runs therefore share one copy of them,
 // and a name such as redis.call is resolved when the script is compiled.
 //
-// docs/reference/redis-scripts.md lists the limits and the differences from Redis.
+// docs/reference/redis.md#scripts lists the limits and the differences from Redis.
 package lua
