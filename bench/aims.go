@@ -1,6 +1,10 @@
 package main
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 const atMost, atLeast = "at most", "at least"
 
@@ -106,10 +110,12 @@ func (a aim) verdict(s series) string {
 }
 
 // aimsTable compares the figures with their aims. It is for whoever runs the benchmarks, and is not part of the page.
-func (f figures) aimsTable() *table {
-	t := newTable("Figure", "Measured", "Aim", "Result")
+func (f figures) aimsTable() string {
+	var b strings.Builder
+	b.WriteString("| Figure | Measured | Aim | Result |\n|---|---|---|---|\n")
 	for _, a := range slices.Concat(aims, longListAims()) {
-		t.row(a.figure, f[a.figure].String(), a.side+" "+digits(a.bound), a.verdict(f[a.figure]))
+		s := f[a.figure]
+		fmt.Fprintf(&b, "| %s | %v | %s %s | %s |\n", a.figure, s, a.side, digits(a.bound), a.verdict(s))
 	}
-	return t
+	return b.String()
 }

@@ -98,6 +98,23 @@ func TestPageIsCurrentAndComplete(t *testing.T) {
 	}
 }
 
+func TestPageNamesOnlyTheGroupsThatItShows(t *testing.T) {
+	p := &pageData{shown: make(map[string]record), records: map[string]record{
+		"frameworks": {"Monday", figures{"a" + addedCPU: {-1}, "a" + storeCPU: {4}}},
+		"hot":        {"Tuesday", figures{"b": {2}}},
+	}}
+	// What a limiter adds to the application alone may be below the noise.
+	if got, err := p.added("a"); got != "3" || err != nil {
+		t.Errorf("got a total of %q, %v, want 3", got, err)
+	}
+	if got := p.shownGroups(); got != "frameworks" {
+		t.Errorf("got the groups %q", got)
+	}
+	if got := p.shownSetups(); got != "- Monday. Groups: `frameworks`." {
+		t.Errorf("got the setups %q", got)
+	}
+}
+
 // The page would show either of two figures with one name.
 func TestNoTwoGroupsHaveTheSameFigure(t *testing.T) {
 	records, err := readRecords(dataFile)

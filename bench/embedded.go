@@ -27,7 +27,6 @@ var (
 		embeddedRun("Murmurate, three instances, three policies", 3),
 		redisRateRun("redis_rate, three instances, three policies", 3),
 	}
-	appRuns = []run{serviceVsRedis.ours, serviceVsRedis.baseline, embeddedVsRedis.ours, embeddedVsRedis.baseline}
 )
 
 func embeddedRun(name string, policies int) run {

@@ -216,12 +216,3 @@ func (l *lab) passThroughProxies(s *server.Server, callers []*policy.Values) fun
 		return nil
 	}
 }
-
-// longListTable has a row for each of longLists.
-func (f figures) longListTable() *table {
-	t := newTable("A configuration with", "Times the CPU time of a check with one entry", "CPU ms to start a node")
-	for _, c := range longLists {
-		t.row(c.name(), f[c.name()+timesOneEntry].String(), f.medianCell(c.name()+loadMillis))
-	}
-	return t
-}

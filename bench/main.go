@@ -1,16 +1,6 @@
-// Bench measures Murmurate beside other servers, on loopback, and writes docs/reference/performance.md
-// and the README's figures from page.md. It needs Linux, two processors, user namespaces, taskset,
-// redis-server 8.8 or later, and npm ci in e2e/testdata/redis. The group frameworks also needs
-// npm ci in contrib/npm, and the uvicorn of .ci/install on PATH. It builds the other programs
-// into .bin. From this directory:
-//
-//	go run .                          # everything, in about 30 minutes
-//	go run . -groups http,redis       # the page keeps the other groups' figures
-//	go run . -groups hot -rounds 4    # one start; fewer than six are printed, not written
-//	go run . -groups ''               # only write the page, after a change to page.md
-//	go run . -against HEAD -only INCR # some runs as ratios to an earlier commit
-//	go run . -pgo                     # write the profile for release builds
-//	go run . -groups http -only gateway -profile /tmp/profiles
+// Bench measures Murmurate beside other servers, on loopback, and stores the results in figures.json.
+// From those and page.md it writes docs/reference/performance.md and the figures in the project's README.
+// README.md in this directory says what it needs, how to run it, and how each figure is taken.
 package main
 
 import (
@@ -74,7 +64,7 @@ func main() {
 		all = append(all, g.name)
 	}
 	l := new(lab)
-	names := flag.String("groups", strings.Join(all, ","), "what to measure; the page keeps its other figures")
+	names := flag.String("groups", strings.Join(all, ","), "what to measure; "+dataFile+" keeps the figures of the other groups")
 	rounds := flag.Int("rounds", minStarts*roundsPerStart, fmt.Sprint("how often each ratio is measured; the servers are started once for every ", roundsPerStart))
 	flag.DurationVar(&l.length, "length", 150*time.Millisecond, "the length of one run")
 	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
@@ -126,7 +116,7 @@ func (l *lab) run(names []string) error {
 	for _, g := range chosen {
 		if err := l.runGroup(g); err != nil {
 			log.Printf("%s failed: %v", g.name, err)
-			failures = append(failures, fmt.Errorf("group %s failed, and the page keeps its earlier figures: %w", g.name, err))
+			failures = append(failures, fmt.Errorf("group %s failed, and keeps its earlier figures: %w", g.name, err))
 		}
 		if ctx.Err() != nil {
 			break

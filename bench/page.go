@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"math"
 	"os"
 	"regexp"
 	"runtime"
@@ -20,9 +19,8 @@ import (
 const (
 	pageFile   = "../docs/reference/performance.md"
 	readmeFile = "../README.md"
-	// dataDir has the plots, and the figures of every start.
-	dataDir  = "../docs/benchmarks/"
-	dataFile = dataDir + "figures.json"
+	// dataFile has the figures of every start, also those that no page shows.
+	dataFile = "figures.json"
 )
 
 //go:embed page.md
@@ -34,11 +32,8 @@ type record struct {
 	Figures figures `json:"figures"`
 }
 
-// publish stores the records of the groups that were measured, prints the aims, and writes the pages and the plots.
+// publish stores the records of the groups that were measured, prints the aims, and writes the pages.
 func publish(measured map[string]record) error {
-	if err := os.MkdirAll(dataDir, 0o750); err != nil {
-		return err
-	}
 	earlier, err := readRecords(dataFile)
 	if err != nil {
 		return err
@@ -52,12 +47,11 @@ func publish(measured map[string]record) error {
 	if err != nil {
 		return err
 	}
-	all := merge(records)
-	fmt.Println(all.aimsTable())
+	fmt.Println(merge(records).aimsTable())
 	for file, text := range pages {
 		err = errors.Join(err, os.WriteFile(file, []byte(text), 0o600))
 	}
-	return errors.Join(err, all.plots())
+	return err
 }
 
 func readRecords(file string) (map[string]record, error) {
@@ -116,53 +110,79 @@ func render(records map[string]record) (map[string]string, error) {
 	return map[string]string{pageFile: page.String(), readmeFile: string(readme[:at[2]]) + part.String() + string(readme[at[3]:])}, err
 }
 
-// parsePage binds page.md to the records. The template fails if it names a figure that no group has,
-// unless a group has not been measured yet.
+// parsePage binds page.md to the records.
 func parsePage(records map[string]record) (*template.Template, error) {
-	f := merge(records)
-	lookup := func(format func(series) string) func(string) (string, error) {
-		return func(name string) (string, error) {
-			if len(f[name]) > 0 {
-				return f.cell(name, format)
-			}
-			if len(records) < len(groups) {
-				return f[name].String(), nil
-			}
-			return "", fmt.Errorf("no figure is named %q", name)
-		}
-	}
+	p := &pageData{records: records, shown: make(map[string]record)}
 	return template.New("page.md").Funcs(template.FuncMap{
-		"figure":     lookup(series.String),
-		"median":     lookup(series.medianText),
-		"min":        lookup(func(s series) string { return digits(slices.Min(s)) }),
-		"max":        lookup(func(s series) string { return digits(slices.Max(s)) }),
-		"excess":     lookup(func(s series) string { return excessText(slices.Max(s)) }),
-		"shares":     f.shareCell,
-		"results":    f.resultsTable,
-		"throughput": f.throughputTable,
-		"latency":    func() *table { return f.latencyTable(halfLoad, latencyRuns...) },
-		"embedded":   func() *table { return f.latencyTable(fixedLoad, appRuns...) },
-		"overload":   f.overloadTable,
-		"middleware": f.middlewareTable,
-		"waits":      f.waitTable,
-		"lists":      f.longListTable,
-		"setups":     func() string { return listSetups(records) },
+		"figure": p.figure,
+		"median": p.median,
+		"added":  p.added,
+		"groups": p.shownGroups,
+		"setups": p.shownSetups,
 	}).Parse(pageTemplate)
 }
 
-// excessText describes the difference between the checks that a run admitted and its limit.
-func excessText(excess float64) string {
-	// A bucket's limit for a run includes a fraction of a token, which admits no check.
-	checks := math.Ceil(excess)
-	switch {
-	case checks < 0:
-		return digits(-checks) + " fewer than the limit"
-	case checks > 0:
-		return digits(checks) + " more than the limit"
-	default:
-		return "Exactly the limit"
-	}
+// pageData has the functions that page.md calls.
+type pageData struct {
+	records map[string]record
+	// shown has the records from which the page has taken a figure so far. The page must therefore
+	// list its groups and setups below its table.
+	shown map[string]record
 }
+
+// find returns the named figure. An unknown name is an error, unless a group has not been measured yet.
+func (p *pageData) find(name string) (series, error) {
+	for groupName, r := range p.records {
+		if s := r.Figures[name]; len(s) > 0 {
+			p.shown[groupName] = r
+			return s, nil
+		}
+	}
+	if len(p.records) < len(groups) {
+		return series{}, nil
+	}
+	return nil, fmt.Errorf("no figure is named %q", name)
+}
+
+// figure formats the median of the named figure with its interval.
+func (p *pageData) figure(name string) (string, error) {
+	s, err := p.find(name)
+	if err != nil {
+		return "", err
+	}
+	return s.String(), s.checkNoise(name)
+}
+
+// median formats the median of the named figure.
+func (p *pageData) median(name string) (string, error) {
+	s, err := p.find(name)
+	if err != nil {
+		return "", err
+	}
+	return s.medianText(), s.checkNoise(name)
+}
+
+// added formats the CPU time that a limiter adds to a request of a framework, in the application and
+// its store together.
+func (p *pageData) added(runName string) (string, error) {
+	inApp, err1 := p.find(runName + addedCPU)
+	inStore, err2 := p.find(runName + storeCPU)
+	if err := errors.Join(err1, err2); err != nil {
+		return "", err
+	}
+	var total series
+	for start := range min(len(inApp), len(inStore)) {
+		total = append(total, inApp[start]+inStore[start])
+	}
+	return total.medianText(), total.checkNoise(runName + totalRatio)
+}
+
+// shownGroups returns the value of -groups that measures the page's figures again.
+func (p *pageData) shownGroups() string {
+	return strings.Join(slices.Sorted(maps.Keys(p.shown)), ",")
+}
+
+func (p *pageData) shownSetups() string { return listSetups(p.shown) }
 
 // listSetups has one line for the groups that share a setup.
 func listSetups(records map[string]record) string {

@@ -87,7 +87,7 @@ var (
 	}
 )
 
-// comparisons is the order of the page's tables.
+// comparisons has the runs that -against repeats with an earlier commit.
 var comparisons = []comparison{
 	serviceVsRedis, embeddedVsRedis, limitVsHTTPRate, oneVsThree, batchOneVsThree, oneVsThreePolicies, checkVsLease,
 	smallVsLargeLog, smallVsLargeSlots, smallVsLargeReceipts, smallVsLargeSet,

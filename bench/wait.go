@@ -213,11 +213,3 @@ func (l *lab) nodesInProcess(count int) (nodes []*murmurate.Node, stop func(), e
 	}
 	return nodes, stop, nil
 }
-
-func (f figures) waitTable() *table {
-	t := newTable("Callers wait with", "Callers in each process", "Part of the rate, %", "Bunching, ms")
-	for _, row := range waitRows {
-		t.row(row.name, fmt.Sprint(row.callers), f[row.name+rateDelivered].String(), f[row.name+bunching].String())
-	}
-	return t
-}
