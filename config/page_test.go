@@ -17,18 +17,19 @@ var pageTemplate string
 
 // furtherReading links a group of settings to the pages that explain it.
 var furtherReading = map[string]string{
-	"node":        "[The data directory](data.md)",
-	"http":        "[Access control](access.md), [Rate limit headers](headers.md) and [The client's address](identity.md#the-clients-address)",
-	"http.tls":    "[Reloading certificates](reloading.md#certificates)",
-	"http.jwt":    "[Tokens](identity.md#tokens)",
-	"cluster":     "[Guarantees](guarantees.md), [Hot keys](../internals/hot-keys.md) and [Rotating the secret](privacy.md#rotating-the-secret)",
-	"cluster.tls": "[Reloading certificates](reloading.md#certificates)",
+	"node":        "[The data directory](failures.md#the-data-directory)",
+	"http":        "[Security](security.md), [Rate limit headers](http.md#rate-limit-headers) and [The client's address](policies.md#the-clients-address)",
+	"http.tls":    "[Reloading certificates](policies.md#certificates)",
+	"http.jwt":    "[Tokens](policies.md#tokens)",
+	"cluster":     "[Set up a cluster](../start/production.md#set-up-a-cluster), [Failures](failures.md) and [The cluster's secret](security.md#the-clusters-secret)",
+	"cluster.tls": "[Reloading certificates](policies.md#certificates)",
 	"redis":       "[The Redis protocol](redis.md)",
 	"grpc":        "[Envoy's rate limit service](envoy.md)",
-	"grpc.xds":    "[Envoy rules](envoy-rules.md)",
-	"limiter":     "[Resources](resources.md)",
-	"tracing":     "[Tracing](tracing.md)",
-	"top":         "[Top keys](top.md)",
+	"grpc.xds":    "[xDS](envoy.md#xds)",
+	"limiter":     "[Memory](failures.md#memory)",
+	"tracing":     "[Tracing](monitoring.md#tracing)",
+	"top":         "[Top keys](monitoring.md#top-keys)",
+	"webhook":     "[Webhooks](billing.md#webhooks)",
 }
 
 func TestGeneratedSettingsPage(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,8 +33,15 @@ func TestCommandReference(t *testing.T) {
 	t.Parallel()
 	var page strings.Builder
 	page.WriteString(referenceIntroduction)
-	for _, cmd := range withDescendants(documentedRoot()) {
-		writeSection(&page, cmd)
+	root := documentedRoot()
+	shared := sharedFlagsOf(t, root)
+	for _, cmd := range withDescendants(root) {
+		if hasSection(cmd) {
+			writeSection(&page, cmd, shared)
+		}
+		if cmd == root {
+			writeSharedFlags(&page, shared)
+		}
 	}
 	if *update {
 		testkit.Must(t, os.WriteFile(referenceFile, []byte(page.String()), 0o644))
@@ -70,27 +78,119 @@ func withDescendants(cmd *cobra.Command) []*cobra.Command {
 	return all
 }
 
-func writeSection(page *strings.Builder, cmd *cobra.Command) {
+// sharedFlags are flags that several commands have with the same help. The page lists them once.
+type sharedFlags struct {
+	kind  string // "node" for the node flags
+	help  string // Markdown, which is left out of the commands' own descriptions
+	flags []flagHelp
+}
+
+// tokenException ends a sentence in the help of each command that needs a token. The page says it once.
+const tokenException = ", unless the node listens on loopback and has no tokens"
+
+func sharedFlagsOf(t *testing.T, root *cobra.Command) []sharedFlags {
+	t.Helper()
+	commands := make(map[string]*cobra.Command)
+	for _, cmd := range subcommands(root) {
+		commands[cmd.Name()] = cmd
+	}
+	flagsOf := func(command string, names ...string) []flagHelp {
+		var chosen pflag.FlagSet
+		for _, name := range names {
+			f := commands[command].LocalFlags().Lookup(name)
+			if f == nil {
+				t.Fatalf("%s has no flag --%s", command, name)
+			}
+			chosen.AddFlag(f)
+		}
+		return describeFlags(&chosen)
+	}
+	return []sharedFlags{
+		{
+			kind:  "node",
+			help:  "These flags say which running node a command asks. No command needs a token if the node listens on loopback and has no tokens.",
+			flags: flagsOf("peek", "server", "token-file"),
+		},
+		{
+			kind:  "request",
+			help:  escapeMarkdown(singleSpaced(targetHelp)),
+			flags: flagsOf("peek", "attr", "cookie", "header", "host", "ip", "method", "path", "query"),
+		},
+		{
+			kind:  "configuration",
+			help:  "These flags say how a command reads the [configuration](configuration.md).",
+			flags: flagsOf("serve", "config", "expand-env"),
+		},
+		{
+			kind:  "log",
+			help:  escapeMarkdown(singleSpaced(logHelp)),
+			flags: flagsOf("replay", "date-order", "field", "format", "log-format", "timezone"),
+		},
+	}
+}
+
+func writeSharedFlags(page *strings.Builder, shared []sharedFlags) {
+	page.WriteString("\n## Shared flags\n\nEvery command accepts `--output` and `--help`. A command's section says which of the following flags it also takes.\n")
+	for _, s := range shared {
+		fmt.Fprintf(page, "\n### The %s flags\n\n%s\n", s.kind, s.help)
+		writeFlagTable(page, s.flags)
+	}
+}
+
+// hasSection is false for the shells of the command completion, whose help is cobra's and nearly the same for all.
+func hasSection(cmd *cobra.Command) bool {
+	return !cmd.HasParent() || cmd.Parent().Name() != "completion"
+}
+
+// emptyParagraph matches the space that is left where a paragraph, or its beginning, has been removed.
+var emptyParagraph = regexp.MustCompile(`\n\n\s+`)
+
+func writeSection(page *strings.Builder, cmd *cobra.Command, shared []sharedFlags) {
+	help := strings.ReplaceAll(description(cmd), tokenException, "")
+	flags := describeFlags(cmd.LocalFlags())
+	var sharedLinks []string
+	for _, s := range shared {
+		others := slices.DeleteFunc(slices.Clone(flags), func(f flagHelp) bool { return slices.Contains(s.flags, f) })
+		if hasAll := len(flags)-len(others) == len(s.flags); hasAll {
+			flags = others
+			help = strings.ReplaceAll(help, s.help, "")
+			sharedLinks = append(sharedLinks, fmt.Sprintf("[%s flags](#the-%s-flags)", s.kind, s.kind))
+		}
+	}
+	help = strings.TrimSpace(emptyParagraph.ReplaceAllString(help, "\n\n"))
+
 	fmt.Fprintf(page, "\n## %s\n\n", cmd.CommandPath())
 	fmt.Fprintf(page, "```text\n%s\n```\n\n", synopsis(cmd))
-	fmt.Fprintf(page, "%s\n", description(cmd))
+	fmt.Fprintf(page, "%s\n", help)
 	if cmd.Example != "" {
 		fmt.Fprintf(page, "\n```sh\n%s\n```\n", unindent(cmd.Example))
 	}
 	if cmd.HasAvailableSubCommands() {
-		page.WriteString("\n| Command | Purpose |\n|---|---|\n")
-		for _, sub := range subcommands(cmd) {
-			fmt.Fprintf(page, "| [`%s`](#%s) | %s |\n", sub.Name(), dashedPath(sub), escapeMarkdown(sub.Short))
-		}
+		writeCommandTable(page, subcommands(cmd))
 	}
-	if cmd.HasAvailableLocalFlags() {
-		page.WriteString("\n| Flag | Meaning |\n|---|---|\n")
-		for _, f := range describeFlags(cmd.LocalFlags()) {
-			fmt.Fprintf(page, "| `%s` | %s |\n", f.syntax, escapeMarkdown(f.meaning))
-		}
+	if len(flags) > 0 {
+		writeFlagTable(page, flags)
 	}
-	if !cmd.HasParent() {
-		page.WriteString("\nEvery command accepts `--output` and `--help`.\n")
+	if len(sharedLinks) > 0 {
+		fmt.Fprintf(page, "\nIt takes the %s.\n", strings.Join(sharedLinks, " and the "))
+	}
+}
+
+func writeCommandTable(page *strings.Builder, commands []*cobra.Command) {
+	page.WriteString("\n| Command | Purpose |\n|---|---|\n")
+	for _, cmd := range commands {
+		name := "`" + cmd.Name() + "`"
+		if hasSection(cmd) {
+			name = fmt.Sprintf("[%s](#%s)", name, dashedPath(cmd))
+		}
+		fmt.Fprintf(page, "| %s | %s |\n", name, escapeMarkdown(cmd.Short))
+	}
+}
+
+func writeFlagTable(page *strings.Builder, flags []flagHelp) {
+	page.WriteString("\n| Flag | Meaning |\n|---|---|\n")
+	for _, f := range flags {
+		fmt.Fprintf(page, "| `%s` | %s |\n", f.syntax, escapeMarkdown(f.meaning))
 	}
 }
 
