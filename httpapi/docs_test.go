@@ -2,23 +2,20 @@ package httpapi
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// The page on HTTP has what the document has: paths, parameters, fields of
-// bodies, header fields and problems. Policies and the rate limit headers have
-// pages of their own.
+// The page on HTTP has the paths and the header fields of the OpenAPI document. For the fields of
+// bodies it sends the reader to that document, in which TestOpenAPIDescribesEverything requires a
+// description of each.
 func TestHTTPPageHasEverything(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../docs/reference/http.md")
 	testkit.Must(t, err)
-	headers, err := os.ReadFile("../docs/reference/headers.md")
-	testkit.Must(t, err)
-	page := string(text) + string(headers)
+	page := string(text)
 	document := described(t, false)
 	need := func(what string) { // alone, or with a method or query beside it
 		if !strings.Contains(page, "`"+what+"`") && !strings.Contains(page, "`"+what+" ") && !strings.Contains(page, " "+what+"`") {
@@ -33,13 +30,6 @@ func TestHTTPPageHasEverything(t *testing.T) {
 			need(name)
 		}
 	}
-	elsewhere := []string{"Match", "Field", "RegexField", "Tiers", "Exemption", "Cost", "Index"}
-	for name, s := range document.Components.Schemas {
-		if slices.Contains(elsewhere, name) {
-			continue
-		}
-		for property := range s.Value.Properties {
-			need(property)
-		}
-	}
+	need("GET /openapi.json")
+	need("httpapi/openapi.json")
 }

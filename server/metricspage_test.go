@@ -89,7 +89,7 @@ func labelNames(name *regexp.Regexp, text string) string {
 // values of the labels that have few.
 func TestMetricsPage(t *testing.T) {
 	t.Parallel()
-	content, err := os.ReadFile("../docs/reference/metrics.md")
+	content, err := os.ReadFile("../docs/reference/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,12 +102,12 @@ func TestMetricsPage(t *testing.T) {
 	shown := scraped(t)
 	for name, form := range shown {
 		if told[name] != form {
-			t.Errorf("docs/reference/metrics.md says %+v of %s, a scrape %+v", told[name], name, form)
+			t.Errorf("docs/reference/monitoring.md says %+v of %s, a scrape %+v", told[name], name, form)
 		}
 	}
 	for name := range told {
 		if _, ok := shown[name]; !ok && !listenerMetric.MatchString(name) {
-			t.Errorf("docs/reference/metrics.md lists %s, which no scrape shows", name)
+			t.Errorf("docs/reference/monitoring.md lists %s, which no scrape shows", name)
 		}
 	}
 	values := []string{
@@ -123,7 +123,7 @@ func TestMetricsPage(t *testing.T) {
 	}
 	for _, value := range append(values, forwards()...) {
 		if !strings.Contains(page, "`"+value+"`") {
-			t.Errorf("docs/reference/metrics.md does not say `%s`", value)
+			t.Errorf("docs/reference/monitoring.md does not say `%s`", value)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-# Alerts for Murmurate. docs/runbook.md has an entry for each, and tests/ has their
+# Alerts for Murmurate. docs/troubleshooting.md explains each, and tests/ has their
 # tests: promtool test rules deploy/prometheus/tests/*.yaml
 #
 # Targets with the same cluster, namespace and job labels are taken to be one cluster.
@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: No node is ready.
           description: No node of {{ $labels.job }} is both ready and reachable by Prometheus.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclusterdown
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
       # The other nodes report this, so it also fires if the dead node's target is gone.
       # Keep `for` well below cluster.evict_after, which ends the condition.
@@ -28,7 +28,7 @@ groups:
         annotations:
           summary: A node has crashed or is cut off.
           description: Nodes of {{ $labels.job }} cannot reach {{ $value }} of their peers.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenodeunreachable
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-down
 
       # 2.5 stands for three, because increase() extrapolates.
       - alert: MurmurateNodesFlapping
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: Nodes keep crashing or stalling.
           description: '{{ $labels.job }} has lost contact with a node three times or more in 15 minutes.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenodesflapping
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-down
 
       - alert: MurmurateNoMajority
         expr: murmurate_cluster_majority == 0
@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: A node cannot reach a majority of the cluster.
           description: '{{ $labels.instance }} has no majority, so quota checks fail and other limits are not exact.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenomajority
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-has-no-majority
 
       # More nodes are ready than any of them knows of.
       - alert: MurmurateClusterSplit
@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: Nodes run as separate clusters.
           description: The {{ $value }} ready nodes of {{ $labels.job }} are not all in one cluster, so clients can get a limit several times.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclustersplit
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#nodes-do-not-join
 
       # Policies differ during every rollout. Keep `for` above the time that one takes.
       - alert: MurmurateConfigMismatch
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: Nodes have different policies.
           description: Nodes of {{ $labels.job }} apply different limits to the same counters.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateconfigmismatch
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-change-to-the-configuration-has-no-effect
 
       - alert: MurmurateClockSkew
         expr: max by (cluster, namespace, job) (murmurate_clock_skew_seconds) > 1
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: A clock or the time for windows is wrong.
           description: The clock of a node of {{ $labels.job }} is {{ $value | humanizeDuration }} from another node's, or from the time for windows.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclockskew
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-clock-is-wrong
 
   - name: murmurate-decisions
     rules:
@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: Denials have risen suddenly.
           description: Policy {{ $labels.policy }} of {{ $labels.job }} denied {{ $value | printf "%.0f" }} requests in two minutes, over three times its usual level.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
 
       # Here and in the next rule, `for` is as long as the range, so that the brief
       # errors of one failover do not fire the alert.
@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: Requests are refused because they cannot be counted.
           description: Policy {{ $labels.policy }} of {{ $labels.job }} refuses {{ $value | humanizePercentage }} of its checks with an error.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratefailingclosed
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#checks-get-503
 
       - alert: MurmurateFailingOpen
         expr: |
@@ -149,7 +149,7 @@ groups:
         annotations:
           summary: Requests are admitted without being counted.
           description: Policy {{ $labels.policy }} of {{ $labels.job }} admits {{ $value | humanizePercentage }} of its checks uncounted.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratefailingopen
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#limits-are-approximate
 
       - alert: MurmurateRunningOnShare
         expr: |
@@ -163,7 +163,7 @@ groups:
         annotations:
           summary: A node decides from its share of the limits.
           description: '{{ $labels.instance }} decides {{ $value | humanizePercentage }} of its checks without the owner of the key.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuraterunningonshare
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#limits-are-approximate
 
       - alert: MurmurateOverloaded
         expr: rate(murmurate_queue_refused_checks_total[2m]) > 1
@@ -173,7 +173,7 @@ groups:
         annotations:
           summary: A node gets more checks than it can decide.
           description: '{{ $labels.instance }} refuses {{ $value | humanize }} checks a second.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateoverloaded
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#checks-are-slow
 
       - alert: MurmurateSlowDecisions
         expr: |
@@ -185,7 +185,7 @@ groups:
         annotations:
           summary: Decisions are slow.
           description: The 99th percentile of decision time on {{ $labels.instance }} is {{ $value | humanizeDuration }}.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateslowdecisions
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#checks-are-slow
 
   - name: murmurate-node
     rules:
@@ -201,7 +201,7 @@ groups:
         annotations:
           summary: Prometheus cannot scrape a node.
           description: '{{ $labels.instance }} is down, or refuses Prometheus.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratescrapefailing
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
       - alert: MurmurateNodeNotReady
         expr: murmurate_ready == 0
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: A node is running but not ready.
           description: '{{ $labels.instance }} has not joined the cluster, or has not finished leaving it.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenodenotready
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
       # The counter catches a disk that fails between scrapes.
       - alert: MurmurateDiskFailing
@@ -224,7 +224,7 @@ groups:
         annotations:
           summary: A node cannot use its data directory.
           description: The data directory of {{ $labels.instance }} is failing, so quota checks can be refused.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratediskfailing
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-disk-is-failing
 
       - alert: MurmurateReplicationLag
         expr: murmurate_replication_lag_seconds > 1
@@ -234,7 +234,7 @@ groups:
         annotations:
           summary: Replication is behind.
           description: A standby of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratereplicationlag
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#counters-are-not-copied-or-moved
 
       - alert: MurmurateReplicasMissing
         expr: murmurate_unsynced_partitions > 0
@@ -244,7 +244,7 @@ groups:
         annotations:
           summary: Counters have no current replica.
           description: '{{ $value }} partitions of {{ $labels.instance }} would lose their counters if it crashed.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratereplicasmissing
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#counters-are-not-copied-or-moved
 
       - alert: MurmurateHandoffStuck
         expr: sum without (direction) (murmurate_handoff_pending_partitions) > 0
@@ -254,7 +254,7 @@ groups:
         annotations:
           summary: Counters are not moving to their new owner.
           description: '{{ $labels.instance }} has yet to send or receive {{ $value }} partitions.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratehandoffstuck
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#counters-are-not-copied-or-moved
 
       - alert: MurmurateTableAlmostFull
         expr: max without (table) (murmurate_table_fill_ratio) > 0.9
@@ -264,7 +264,7 @@ groups:
         annotations:
           summary: A node is running out of room for counters.
           description: '{{ $labels.instance }} holds {{ $value | humanizePercentage }} of limiter.max_keys.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratetablealmostfull
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-full
 
       - alert: MurmurateForgettingCounters
         expr: increase(murmurate_forgotten_counters_total[5m]) > 0
@@ -274,7 +274,7 @@ groups:
         annotations:
           summary: A full node forgets counters to make room for new keys.
           description: '{{ $labels.instance }} has too many keys of the policy {{ $labels.policy }}.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateforgettingcounters
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-full
 
       - alert: MurmurateReloadFailed
         expr: murmurate_config_last_reload_successful == 0
@@ -284,7 +284,7 @@ groups:
         annotations:
           summary: A node has rejected its configuration.
           description: '{{ $labels.instance }} runs on its previous configuration, and may not start again.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratereloadfailed
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-change-to-the-configuration-has-no-effect
 
       # Lower this rule's threshold and the next one's if your certificates are short-lived.
       - alert: MurmurateCertificateExpiresSoon
@@ -295,7 +295,7 @@ groups:
         annotations:
           summary: A certificate expires within a week.
           description: The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratecertificateexpiressoon
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-certificate-expires
 
       - alert: MurmurateCertificateExpiring
         expr: murmurate_certificate_expiry_timestamp_seconds - time() < 86400
@@ -305,7 +305,7 @@ groups:
         annotations:
           summary: A certificate expires within a day, or has expired.
           description: Renew the {{ $labels.certificate }} certificate of {{ $labels.instance }} now.
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratecertificateexpiring
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-certificate-expires
 
       - alert: MurmurateJWKSFailing
         expr: murmurate_jwks_failing == 1
@@ -315,7 +315,7 @@ groups:
         annotations:
           summary: A node cannot fetch the keys that verify tokens.
           description: '{{ $labels.instance }} cannot fetch http.jwt.jwks_url.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratejwksfailing
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#jwts-cannot-be-verified
 
       - alert: MurmurateWebhookFailing
         expr: >-
@@ -327,4 +327,4 @@ groups:
         annotations:
           summary: A node cannot deliver threshold events.
           description: '{{ $labels.instance }} has events for webhook.url that are overdue or were dropped.'
-          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratewebhookfailing
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#webhooks-are-late

@@ -21,8 +21,8 @@ const (
 	alertTests    = "../../deploy/prometheus/tests/*.yaml"
 	scrapeFile    = "../../deploy/prometheus/prometheus.yaml"
 	dashboardFile = "../../deploy/grafana/murmurate.json"
-	runbookFile   = "../../docs/runbook.md"
-	runbookURL    = "https://github.com/murmurate/murmurate/blob/main/docs/runbook.md"
+	runbookFile   = "../../docs/troubleshooting.md"
+	runbookURL    = "https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md"
 )
 
 func monitoringFile(t *testing.T, path string) string {
@@ -98,26 +98,41 @@ func TestEveryAlertHasRuleTests(t *testing.T) {
 	}
 }
 
+var (
+	quotedAlert = regexp.MustCompile("`(Murmurate[A-Z]\\w+)`")
+	notInAnchor = regexp.MustCompile(`[^\w -]`)
+)
+
+// The runbook has one entry for each symptom. An alert's link leads to the entry that names the alert.
 func TestEveryAlertHasARunbookEntry(t *testing.T) {
 	t.Parallel()
-	entries := map[string]string{}
-	for _, section := range strings.Split(monitoringFile(t, runbookFile), "\n### ")[1:] {
-		name, text, _ := strings.Cut(section, "\n")
-		entries[name] = strings.TrimSpace(text)
+	runbook := monitoringFile(t, runbookFile)
+	entries := map[string]string{} // by URL
+	for _, section := range strings.Split(runbook, "\n## ")[1:] {
+		heading, text, _ := strings.Cut(section, "\n")
+		anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+		entries[runbookURL+"#"+anchor] = text
 	}
+	alerts := map[string]bool{}
 	for _, r := range alertRules(t) {
-		if got, want := r.Annotations["runbook_url"], runbookURL+"#"+strings.ToLower(r.Alert); got != want {
-			t.Errorf("%s has the runbook_url %q, want %q", r.Alert, got, want)
+		alerts[r.Alert] = true
+		link := r.Annotations["runbook_url"]
+		entry, found := entries[link]
+		if !found {
+			t.Errorf("%s has the runbook_url %q, which leads to no entry", r.Alert, link)
+			continue
 		}
-		for _, part := range []string{"**" + r.Labels["severity"] + ", after " + r.For + ".**", "**Effect.**", "**Check.**", "**Action.**"} {
-			if !strings.Contains(strings.ToLower(entries[r.Alert]), strings.ToLower(part)) {
-				t.Errorf("the runbook needs an entry for %s that contains %s", r.Alert, part)
+		mention := "`" + r.Alert + "` (" + r.Labels["severity"] + ", after " + r.For + ")"
+		for _, part := range []string{mention, "**Effect.**", "**Check.**", "**Action.**"} {
+			if !strings.Contains(entry, part) {
+				t.Errorf("%s links to %s, which lacks %s", r.Alert, link, part)
 			}
 		}
-		delete(entries, r.Alert)
 	}
-	for name := range entries {
-		t.Errorf("the runbook has an entry for %s, which is not an alert", name)
+	for _, quoted := range quotedAlert.FindAllStringSubmatch(runbook, -1) {
+		if !alerts[quoted[1]] {
+			t.Errorf("the runbook names %s, which is not an alert", quoted[1])
+		}
 	}
 }
 

@@ -19,7 +19,7 @@ tests:
             exp_annotations:
               summary: No node is ready.
               description: No node of limits is both ready and reachable by Prometheus.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclusterdown
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
   - name: no node is ready
     interval: 1m
@@ -36,7 +36,7 @@ tests:
             exp_annotations:
               summary: No node is ready.
               description: No node of limits is both ready and reachable by Prometheus.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclusterdown
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
   - name: a node is killed, and evicted five minutes later
     interval: 1m
@@ -56,7 +56,7 @@ tests:
             exp_annotations:
               summary: A node has crashed or is cut off.
               description: Nodes of limits cannot reach 1 of their peers.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenodeunreachable
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-down
       - {alertname: MurmurateNodeUnreachable, eval_time: 10m, exp_alerts: []}
 
   - name: a node crashes three times
@@ -75,7 +75,7 @@ tests:
             exp_annotations:
               summary: Nodes keep crashing or stalling.
               description: limits has lost contact with a node three times or more in 15 minutes.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenodesflapping
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-down
       - {alertname: MurmurateNodesFlapping, eval_time: 40m, exp_alerts: []}
 
   - name: one node is cut off
@@ -94,7 +94,7 @@ tests:
             exp_annotations:
               summary: A node cannot reach a majority of the cluster.
               description: a has no majority, so quota checks fail and other limits are not exact.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenomajority
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-has-no-majority
 
   - name: one of three nodes never joins
     interval: 1m
@@ -122,7 +122,7 @@ tests:
             exp_annotations:
               summary: Nodes run as separate clusters.
               description: The 3 ready nodes of limits are not all in one cluster, so clients can get a limit several times.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclustersplit
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#nodes-do-not-join
 
   - name: a rollout stops halfway
     interval: 1m
@@ -140,7 +140,7 @@ tests:
             exp_annotations:
               summary: Nodes have different policies.
               description: Nodes of limits apply different limits to the same counters.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateconfigmismatch
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-change-to-the-configuration-has-no-effect
 
   - name: a clock drifts
     interval: 1m
@@ -158,7 +158,7 @@ tests:
             exp_annotations:
               summary: A clock or the time for windows is wrong.
               description: The clock of a node of limits is 3s from another node's, or from the time for windows.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclockskew
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-clock-is-wrong
 
   - name: a single node has been suspended
     interval: 1m
@@ -174,4 +174,4 @@ tests:
             exp_annotations:
               summary: A clock or the time for windows is wrong.
               description: The clock of a node of limits is 8h 0m 0s from another node's, or from the time for windows.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateclockskew
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-clock-is-wrong

@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: Requests are refused because they cannot be counted.
               description: Policy api of limits refuses 10% of its checks with an error.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratefailingclosed
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#checks-get-503
       - {alertname: MurmurateFailingOpen, eval_time: 8m, exp_alerts: []}
 
   - name: a policy fails open
@@ -42,7 +42,7 @@ tests:
             exp_annotations:
               summary: Requests are admitted without being counted.
               description: Policy api of limits admits 10% of its checks uncounted.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratefailingopen
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#limits-are-approximate
       - {alertname: MurmurateFailingClosed, eval_time: 8m, exp_alerts: []}
 
   - name: a node cannot reach an owner
@@ -63,7 +63,7 @@ tests:
             exp_annotations:
               summary: A node decides from its share of the limits.
               description: a decides 10% of its checks without the owner of the key.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuraterunningonshare
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#limits-are-approximate
 
   - name: a busy node has a few late answers
     interval: 1m
@@ -115,7 +115,7 @@ tests:
             exp_annotations:
               summary: Decisions are slow.
               description: The 99th percentile of decision time on a is 47.5ms.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateslowdecisions
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#checks-are-slow
 
   - name: a keeps refusing checks, and b has one spike
     interval: 30s
@@ -133,4 +133,4 @@ tests:
             exp_annotations:
               summary: A node gets more checks than it can decide.
               description: a refuses 10 checks a second.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateoverloaded
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#checks-are-slow

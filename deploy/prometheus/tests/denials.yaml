@@ -19,7 +19,7 @@ tests:
             exp_annotations:
               summary: Denials have risen suddenly.
               description: Policy api of limits denied 12000 requests in two minutes, over three times its usual level.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
       - alertname: MurmurateDenialSpike
         eval_time: 66m
         exp_alerts:
@@ -27,7 +27,7 @@ tests:
             exp_annotations:
               summary: Denials have risen suddenly.
               description: Policy api of limits denied 12000 requests in two minutes, over three times its usual level.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
       - {alertname: MurmurateDenialSpike, eval_time: 75m, exp_alerts: []}
 
   - name: a short burst follows no denials at all
@@ -46,7 +46,7 @@ tests:
             exp_annotations:
               summary: Denials have risen suddenly.
               description: Policy api of limits denied 500 requests in two minutes, over three times its usual level.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
       - {alertname: MurmurateDenialSpike, eval_time: 15m, exp_alerts: []}
 
   - name: a burst comes a minute after the first scrape
@@ -64,7 +64,7 @@ tests:
             exp_annotations:
               summary: Denials have risen suddenly.
               description: Policy api of limits denied 500 requests in two minutes, over three times its usual level.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
 
   - name: a new policy's first sample holds the whole burst
     interval: 1m
@@ -86,7 +86,7 @@ tests:
             exp_annotations:
               summary: Denials have risen suddenly.
               description: Policy api of limits denied 500 requests in two minutes, over three times its usual level.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
       - {alertname: MurmurateDenialSpike, eval_time: 14m, exp_alerts: []}
 
   - name: a larger cluster does not hide a smaller one's spike
@@ -104,7 +104,7 @@ tests:
             exp_annotations:
               summary: Denials have risen suddenly.
               description: Policy api of limits denied 500 requests in two minutes, over three times its usual level.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratedenialspike
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#denials-rise-suddenly
 
   - name: denials double
     interval: 1m

@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: Prometheus cannot scrape a node.
               description: a is down, or refuses Prometheus.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratescrapefailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
   - name: a node has never accepted the token
     interval: 1m
@@ -36,7 +36,7 @@ tests:
             exp_annotations:
               summary: Prometheus cannot scrape a node.
               description: a is down, or refuses Prometheus.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratescrapefailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
 
   - name: a node cannot join
     interval: 1m
@@ -54,7 +54,7 @@ tests:
             exp_annotations:
               summary: A node is running but not ready.
               description: a has not joined the cluster, or has not finished leaving it.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratenodenotready
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-not-ready
       - {alertname: MurmurateClusterDown, eval_time: 5m, exp_alerts: []}
 
   - name: a disk fails and recovers
@@ -73,7 +73,7 @@ tests:
             exp_annotations:
               summary: A node cannot use its data directory.
               description: The data directory of a is failing, so quota checks can be refused.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratediskfailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-disk-is-failing
       - {alertname: MurmurateDiskFailing, eval_time: 10m, exp_alerts: []}
 
   - name: a disk fails between scrapes
@@ -91,7 +91,7 @@ tests:
             exp_annotations:
               summary: A node cannot use its data directory.
               description: The data directory of a is failing, so quota checks can be refused.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratediskfailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-disk-is-failing
 
   - name: a standby falls behind
     interval: 1m
@@ -107,7 +107,7 @@ tests:
             exp_annotations:
               summary: Replication is behind.
               description: A standby of a is 5s behind.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratereplicationlag
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#counters-are-not-copied-or-moved
 
   - name: a standby never gets its copy
     interval: 1m
@@ -123,7 +123,7 @@ tests:
             exp_annotations:
               summary: Counters have no current replica.
               description: 40 partitions of a would lose their counters if it crashed.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratereplicasmissing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#counters-are-not-copied-or-moved
 
   - name: a handoff never ends
     interval: 1m
@@ -141,7 +141,7 @@ tests:
             exp_annotations:
               summary: Counters are not moving to their new owner.
               description: a has yet to send or receive 40 partitions.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratehandoffstuck
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#counters-are-not-copied-or-moved
 
   - name: the tables fill up
     interval: 1m
@@ -159,7 +159,7 @@ tests:
             exp_annotations:
               summary: A node is running out of room for counters.
               description: a holds 95% of limiter.max_keys.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratetablealmostfull
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-full
 
   - name: a flood of keys begins and ends
     interval: 1m
@@ -177,7 +177,7 @@ tests:
             exp_annotations:
               summary: A full node forgets counters to make room for new keys.
               description: a has too many keys of the policy api.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmurateforgettingcounters
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-node-is-full
       - {alertname: MurmurateForgettingCounters, eval_time: 12m, exp_alerts: []}
 
   - name: a reload fails and is corrected
@@ -194,7 +194,7 @@ tests:
             exp_annotations:
               summary: A node has rejected its configuration.
               description: a runs on its previous configuration, and may not start again.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratereloadfailed
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-change-to-the-configuration-has-no-effect
       - {alertname: MurmurateReloadFailed, eval_time: 10m, exp_alerts: []}
 
   - name: a certificate has a week and five minutes left, and is renewed
@@ -211,7 +211,7 @@ tests:
             exp_annotations:
               summary: A certificate expires within a week.
               description: The http certificate of a expires in 6d 23h 55m 0s.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratecertificateexpiressoon
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-certificate-expires
       - {alertname: MurmurateCertificateExpiring, eval_time: 10m, exp_alerts: []}
       - {alertname: MurmurateCertificateExpiresSoon, eval_time: 15m, exp_alerts: []}
 
@@ -228,7 +228,7 @@ tests:
             exp_annotations:
               summary: A certificate expires within a day, or has expired.
               description: Renew the peer certificate of a now.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratecertificateexpiring
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#a-certificate-expires
       - {alertname: MurmurateCertificateExpiresSoon, eval_time: 10m, exp_alerts: []}
 
   - name: the key set cannot be fetched
@@ -245,7 +245,7 @@ tests:
             exp_annotations:
               summary: A node cannot fetch the keys that verify tokens.
               description: a cannot fetch http.jwt.jwks_url.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratejwksfailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#jwts-cannot-be-verified
 
   - name: webhook events are overdue on a, dropped on b, and delivered after retries on c
     interval: 1m
@@ -267,9 +267,9 @@ tests:
             exp_annotations:
               summary: A node cannot deliver threshold events.
               description: a has events for webhook.url that are overdue or were dropped.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratewebhookfailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#webhooks-are-late
           - exp_labels: {severity: warning, job: limits, instance: b}
             exp_annotations:
               summary: A node cannot deliver threshold events.
               description: b has events for webhook.url that are overdue or were dropped.
-              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratewebhookfailing
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/troubleshooting.md#webhooks-are-late

@@ -112,11 +112,11 @@ func (s *Server) Expect(path string, texts ...string) {
 	}
 }
 
-// ExpectDocumentedMetrics compares the metrics whose names match prefix with docs/reference/metrics.md.
+// ExpectDocumentedMetrics compares the metrics whose names match prefix with docs/reference/monitoring.md.
 // The calling package must be two directories below the root.
 func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	s.t.Helper()
-	page, err := os.ReadFile("../../docs/reference/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/monitoring.md")
 	testkit.Must(s.t, err)
 	unseen := make(map[string]bool)
 	for _, m := range regexp.MustCompile("(?m)^\\| `(murmurate_"+prefix+"_\\w+)` \\| (\\w+) ").FindAllStringSubmatch(string(page), -1) {
@@ -124,11 +124,11 @@ func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	}
 	for _, m := range regexp.MustCompile(`# TYPE (murmurate_`+prefix+`_\w+ \w+)`).FindAllStringSubmatch(s.Get("/metrics"), -1) {
 		if !unseen[m[1]] {
-			s.t.Errorf("docs/reference/metrics.md lacks %s", m[1])
+			s.t.Errorf("docs/reference/monitoring.md lacks %s", m[1])
 		}
 		delete(unseen, m[1])
 	}
 	if len(unseen) > 0 {
-		s.t.Errorf("docs/reference/metrics.md lists %v, which the scrape lacks", unseen)
+		s.t.Errorf("docs/reference/monitoring.md lists %v, which the scrape lacks", unseen)
 	}
 }
