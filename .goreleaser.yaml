@@ -81,4 +81,4 @@ release:
     - glob: bin/packages/*
   header: |
     See the [changelog](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/CHANGELOG.md)
-    and [how to install](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/docs/start/deployment.md).
+    and [how to install](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/docs/start/production.md).

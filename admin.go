@@ -173,7 +173,7 @@ func (n *Node) ListUsage(ctx context.Context, q policy.UsageQuery) (policy.Usage
 
 // Erase resets t, and deletes its stored key, its denials and its usage of all periods. found is false if there
 // was nothing to delete. It keeps overrides. After an error other than policy.ErrInput, call it again.
-// docs/reference/privacy.md says when the key leaves the nodes' files.
+// docs/reference/security.md#personal-data says when the key leaves the nodes' files.
 func (n *Node) Erase(ctx context.Context, t policy.Target) (found bool, err error) {
 	return n.impl().Erase(ctx, meant(ctx, t))
 }
@@ -184,7 +184,7 @@ func (n *Node) Erase(ctx context.Context, t policy.Target) (found bool, err erro
 // The report names the policies whose key t does not give.
 //
 // An invalid target is a policy.ErrInput. Members that do not answer are named in the report, and cause no error.
-// docs/guides/denied.md says how long denials are remembered.
+// docs/troubleshooting.md#a-user-is-denied says how long denials are remembered.
 func (n *Node) Why(ctx context.Context, t policy.Target) (policy.KeyReport, error) {
 	return n.impl().Why(ctx, t)
 }
@@ -246,7 +246,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupSummary, error) {
 // Restore merges a backup into the cluster, which may have any size. If the cluster began after the
 // backup was made, the backup's usage is added, once. Otherwise each counter gets the
 // higher of its count and the backup's. An override is added unless its key has one. Periods
-// that are no longer kept and expired overrides are skipped. docs/guides/backup.md has the complete rules.
+// that are no longer kept and expired overrides are skipped. docs/guides/operations.md#backups has the complete rules.
 //
 // Restore reads and verifies all of r before it changes anything. It keeps a file of more than
 // 1 MiB in Options.DataDir, or without one in os.TempDir. When it returns nil, the owners and

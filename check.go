@@ -138,7 +138,7 @@ func (n *Node) SettleCosts(ctx context.Context, receiptText string, actual polic
 //
 // Each token is priced once: a kind without a price of its own, such as cached_input_tokens, has that
 // of the kind that includes it. An object that is not recognized, or has tokens without any price, is a
-// policy.ErrInput, and the receipt stays open. See docs/reference/plans.md for the names of the costs.
+// policy.ErrInput, and the receipt stays open. See docs/reference/billing.md for the names of the costs.
 func (n *Node) SettleUsage(ctx context.Context, receiptText string, s policy.Settlement) (policy.Decision, error) {
 	return n.impl().Engine().Settle(ctx, receiptText, decide.ProviderUsage(s))
 }

@@ -48,7 +48,7 @@ http:
     cert: ""                # PEM files; with both, listen and admin_listen speak HTTPS
     key: ""
     client_ca: ""           # clients must then show a certificate signed by one of these
-  jwt:                      # verifies the tokens of clients, for policies with jwt:CLAIM; see docs/reference/identity.md
+  jwt:                      # verifies the tokens of clients, for policies with jwt:CLAIM; see docs/reference/policies.md#identifying-clients
     secret: ""              # HMAC secret of at least 16 bytes
     public_key: ""          # PEM file of public keys or certificates: RSA, ECDSA or Ed25519
     jwks_file: ""           # file with a JSON Web Key Set
@@ -128,11 +128,11 @@ log:
   level: info               # debug, info, warn or error
   format: text              # or json
 
-tracing:                    # OpenTelemetry; see docs/reference/tracing.md
+tracing:                    # OpenTelemetry; see docs/reference/monitoring.md#tracing
   endpoint: ""              # OTLP/HTTP collector, such as http://collector:4318; "" is OTEL_EXPORTER_OTLP_ENDPOINT, or off
   sample_ratio: 1           # fraction of the requests without a traceparent that are traced
 
-top:                        # the busiest and the most denied keys; see docs/reference/top.md
+top:                        # the busiest and the most denied keys; see docs/reference/monitoring.md#top-keys
   enabled: true
   reveal_keys: false        # true: keep keys in memory, and show them beside their fingerprints
 

@@ -39,7 +39,7 @@
 // The policies turn a request into limits to charge. The one node that owns the key decides
 // them, so a limit is exact across the cluster, also while nodes join and leave. If the owner
 // does not answer in time, the policy's failure mode decides, and the decision's Source says so.
-// After a crash another node continues from a replica; docs/reference/guarantees.md has the bounds.
+// After a crash another node continues from a replica; docs/reference/failures.md has the bounds.
 //
 // A denial is a decision, not an error. A [policy.ErrInput] means that the request was invalid
 // and nothing was decided. With any other error, such as [cluster.ErrUnreachable] or

@@ -83,7 +83,7 @@ type Options struct {
 	// Deadline is a hard bound on how long a check waits for another node or a disk. After
 	// that, its policy's failure mode decides. 0: a check waits up to 800 ms for an owner that
 	// may have failed, and not for one that is known to be down. It waits longer for an owner that is
-	// only slow, and is then refused; see "Late checks" in docs/reference/resources.md.
+	// only slow, and is then refused; see docs/reference/failures.md#late-checks.
 	Deadline time.Duration
 	// NoStandby turns off replication and failover, so the counters of a node that crashes
 	// are lost. It must be the same on every node.

@@ -82,7 +82,7 @@ var settingFields = map[string]about{
 	"Config.policies_dir": {text: "A directory with one additional policy per file (.yaml, .yml, .json or .toml). A relative path starts from the directory of the configuration file."},
 	"Config.policies":     {text: "The rate limit policies. If there are none, a built-in policy named default allows 100/min for each key with a sliding_window."},
 
-	"Node.data_dir":         {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at a graceful shutdown. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
+	"Node.data_dir":         {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at a graceful shutdown. It is created if needed and must not be shared with another node. If empty, only a daemon that runs alone saves its counters, in the user's state directory."},
 	"Node.zone":             {text: "The node's failure domain, such as an availability zone or a rack, in at most 128 bytes of printable text. A key's owner and standby are placed in different zones where possible."},
 	"Node.shutdown_timeout": {text: "The most time that a shutdown takes after http.shutdown_delay: 5s to 1h. The handoff of counters uses as much of it as it needs. Keep the sum of both below the time after which the supervisor kills the node.", pattern: durationPattern},
 	"Node.name": {text: "The node's name, unique in the cluster. It may change at a restart; if it stays the same, no keys move. If empty, it is HOSTNAME-GOSSIPPORT.",

@@ -35,7 +35,7 @@ func (v *validator) joinWithTokens() {
 	}
 	remedy := "set MURMURATE_CLUSTER_SECRET or cluster.secret, the same on every node (" + makeSecret + ")"
 	if c.IdentityKey == "" {
-		remedy += ". To keep existing counts, see docs/reference/access.md#tokens-need-a-cluster-secret"
+		remedy += ". To keep existing counts, see docs/reference/security.md#the-clusters-secret"
 	}
 	v.report("cluster.join", "needs a secret if tokens are set, because any process could otherwise join and reset quotas: %s", remedy)
 }

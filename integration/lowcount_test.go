@@ -21,7 +21,7 @@ const planWithCredits = `
     - {name: credits, algorithm: quota, rate: 50/lifetime}
 `
 
-// The steps are those of "Undo a count that was too low" in docs/guides/changes.md.
+// The steps are those of docs/guides/operations.md#undo-a-count-that-was-too-low.
 func TestWayBackFromACountThatWasTooLow(t *testing.T) {
 	runCustomers(t, planWithCredits, func(t *testing.T, c *planCluster) {
 		slip := strings.Replace(planWithCredits, "10000", "10", 1)

@@ -7,7 +7,7 @@
 // fill of the tables, is read at each scrape through the functions in [Options].
 //
 // The number of series is bounded whatever is configured or sent, and a rate-limit key
-// is never a label. docs/reference/metrics.md lists the metrics and the bounds.
+// is never a label. docs/reference/monitoring.md#metrics lists the metrics and the bounds.
 //
 // The dashboard reads the same counters through a [Tap], and the Redis and Envoy listeners add their
 // series with [Metrics.Export].

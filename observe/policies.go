@@ -21,7 +21,7 @@ const (
 	overflow = "(other)"
 )
 
-// Bounds of the page. docs/reference/metrics.md states them.
+// Bounds of the page. docs/reference/monitoring.md#metrics states them.
 const (
 	// maxComplete is how many policies show all their usual series, even at 0.
 	maxComplete = 100

@@ -15,7 +15,7 @@ import (
 // once, whereas addresses, TLS and the secret wait for a restart. So a valid file can still open a running node.
 
 var errTokensNeedSecret = errors.New("tokens cannot be added while the cluster runs without a secret, because any process could join it and reset quotas: " +
-	"set cluster.secret and restart the nodes; see docs/reference/access.md#tokens-need-a-cluster-secret")
+	"set cluster.secret and restart the nodes; see docs/reference/security.md#the-clusters-secret")
 
 // checkStaysClosed returns an error if the running node would be open with the tokens and authorities of next.
 func (s *Server) checkStaysClosed(next *config.Config) error {

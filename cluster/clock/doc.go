@@ -20,5 +20,5 @@
 //  5. A node returns to a timeline that it has just left, if all system clocks turn out to show that time.
 //  6. Otherwise the time only slews, towards the median of the system clocks.
 //
-// docs/reference/data.md lists the cases that no rule can decide.
+// design/cluster-runtime.md#clocks-that-disagree lists the cases that no rule can decide.
 package clock

@@ -160,7 +160,7 @@ func (m *Membership) noteRejection(t target, err error) {
 
 // describeRejection says that the node at addr has rejected this one, and what to do.
 func (c *Change) describeRejection(addr, reason string) string {
-	const onPurpose = "stop all nodes first (see docs/reference/data.md#another-label-or-secret)"
+	const onPurpose = "stop all nodes first (see docs/reference/failures.md#another-label-or-secret)"
 	if c.isFirst() {
 		return fmt.Sprintf("the node at %s %s: give this node the same cluster.secret and cluster.identity_key, and restart it; "+
 			"to change them on purpose, %s", addr, reason, onPurpose)

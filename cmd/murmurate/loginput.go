@@ -158,7 +158,7 @@ func (in *logInput) read(source logSource, options accesslog.Options, progress l
 		return fmt.Errorf("%s: %w; %s", source.name, err, summary.Advice())
 	case unreadable:
 		return fmt.Errorf("%s: %w; if nginx or Apache wrote it, give its format with --log-format; "+
-			"otherwise leave the file out, or see docs/reference/logs.md for the formats and for --field", source.name, err)
+			"otherwise leave the file out, or see docs/guides/choosing-limits.md#log-formats for the formats and for --field", source.name, err)
 	case errors.Is(err, accesslog.ErrNoRequests):
 		in.warnings = append(in.warnings, source.name+" is empty") // as a log is after rotation
 	case err != nil:

@@ -84,7 +84,7 @@ timezone, anchor, starts_at, unit, soft, notify_at and spill_to. For example:
 
 A setting that you omit keeps the value that it has in the request's tier or the
 policy. But burst returns to its default if the new rate is lower, or if the new
-count exceeds a token bucket's burst. docs/reference/overrides.md has the details.
+count exceeds a token bucket's burst. docs/reference/policies.md#what-an-override-changes has the details.
 
 The rate and burst of a money limit are amounts in its currency. In a whole
 rate, the count of a lifetime quota is its new total, not an amount to add.

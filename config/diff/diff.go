@@ -149,7 +149,7 @@ func (c Change) warning() (Warning, bool) {
 	case c.Setting == labelPath:
 		return Warning{
 			Problem: "after the restart, nodes with the former label reject this one",
-			Fix:     "stop all nodes before you change it; see docs/reference/data.md#another-label-or-secret",
+			Fix:     "stop all nodes before you change it; see docs/reference/failures.md#another-label-or-secret",
 		}, true
 	case c.Setting == dataDirPath && c.Kind != added:
 		return Warning{

@@ -22,7 +22,7 @@ func drops(before, now []Counter) (warnings []Warning) {
 			warnings = append(warnings, Warning{
 				Policy:  old.Policy,
 				Problem: drop + ", and keys that have used more are over the limit at once",
-				Fix:     "check the number: a revert does not end the cooldowns or give back the credits that it causes; see docs/guides/changes.md#undo-a-count-that-was-too-low",
+				Fix:     "check the number: a revert does not end the cooldowns or give back the credits that it causes; see docs/guides/operations.md#undo-a-count-that-was-too-low",
 			})
 		}
 	}

@@ -71,7 +71,7 @@ func lostByIdentity(e settingsEdit, counters []Counter) []Loss {
 	return []Loss{{
 		Setting: cause,
 		Problem: "the identity key changes, so no count or run-time override applies after the restart",
-		Fix:     "set cluster.identity_key to the key that the node has now; see docs/reference/privacy.md#rotating-the-secret",
+		Fix:     "set cluster.identity_key to the key that the node has now; see docs/reference/security.md#rotating-the-secret",
 		Durable: slices.ContainsFunc(counters, func(c Counter) bool { return c.Durable }),
 		Restart: true,
 	}}

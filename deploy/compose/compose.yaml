@@ -1,4 +1,4 @@
-# Three nodes on one machine. Create the files in ./secrets first; see docs/start/deployment.md.
+# Three nodes on one machine. Create the files in ./secrets first; see docs/start/production.md.
 #
 # Each node has a fixed address, so that it can join further networks. If 10.73.80.0/24
 # is in use, set SUBNET_PREFIX to three other octets.

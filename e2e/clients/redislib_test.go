@@ -161,7 +161,7 @@ func librariesAreExactInARollingRestart(t *testing.T, apps map[string][]appInsta
 // A kill may lose the calls that were not yet replicated or were in flight. Plain counters are also
 // counted locally until the failover. Only a call in flight may count twice, when its client repeats it.
 func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *harness.Cluster) {
-	const replicatedWithin = 50 * time.Millisecond // the bound in docs/reference/guarantees.md
+	const replicatedWithin = 50 * time.Millisecond // the bound in docs/reference/failures.md
 	f.Agree()
 	keys := newLibraryKeys(t, apps, hundredADay, "kill-a", "kill-b")
 	victim := f.Nodes[2]

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// The subtests are what docs/reference/access.md says that one service can do to another.
+// The subtests are what docs/reference/security.md says that one service can do to another.
 func TestWhatACheckTokenCanDoToOtherServices(t *testing.T) {
 	t.Parallel()
 	const token = "a-check-token-of-another-service"

@@ -39,7 +39,7 @@ const keyLimits = `    keep_usage: 400d
       - {name: short, algorithm: quota, rate: 10/1s, soft: true}
 `
 
-// erasedWithin is the time that docs/reference/privacy.md states.
+// erasedWithin is the time that docs/reference/security.md#personal-data states.
 const erasedWithin = time.Minute
 
 // Both policies get the same calls, and some calls charge both. The stored keys are the control:

@@ -48,7 +48,7 @@ func playFailure(t *testing.T, signal syscall.Signal) {
 	t.Logf("owners admitted all light users who came more than %v after the failure", lastAffected.Round(time.Millisecond))
 }
 
-// requireBoundsOfCrash checks the bounds in docs/reference/guarantees.md. Until the takeover, each
+// requireBoundsOfCrash checks the bounds in docs/reference/failures.md. Until the takeover, each
 // instance may admit a small limit in full from its share. Otherwise only the last counts may be lost.
 func (a *busyApp) requireBoundsOfCrash(seen appOutcome, inOutage func(appCall) bool) {
 	excused := func(c appCall) bool { return c.source == "share" && inOutage(c) }

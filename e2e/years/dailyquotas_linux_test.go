@@ -19,7 +19,7 @@ const (
 )
 
 // Each period that a node finds at its start is kept on disk in case of a wrong clock. That must cost
-// no memory, and no more disk than docs/reference/resources.md says.
+// no memory, and no more disk than docs/reference/failures.md#disk-space says.
 func TestLongDailyQuotas(t *testing.T) {
 	harness.Long(t)
 	const days = 8

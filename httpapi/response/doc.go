@@ -11,6 +11,6 @@
 // how many whole seconds, and sets the headers of the dialects in [Fields]. For a denial,
 // [HeaderWriter.WriteRetryAfter] adds the longest wait.
 //
-// The figures are advice to a client, and may differ from the counter's. docs/reference/headers.md
+// The figures are advice to a client, and may differ from the counter's. docs/reference/http.md#rate-limit-headers
 // states what they promise.
 package response

@@ -10,7 +10,7 @@ import (
 )
 
 // This file turns a limit's result into the figures of the headers, which count in whole
-// seconds. docs/reference/headers.md states what they promise, and pace_test.go checks it.
+// seconds. docs/reference/http.md#rate-limit-headers states what they promise, and pace_test.go checks it.
 
 // advertised returns the quota (q) and window (w) of the RateLimit-Policy header: the limit's
 // rate over a whole number of seconds, long enough for q to cover the burst. seconds is 0 if the

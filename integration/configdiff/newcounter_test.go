@@ -51,7 +51,7 @@ func (n *node) joinAsClient(text string) error {
 	}
 }
 
-// The settings are those that docs/reference/reloading.md calls certain. A start with another identity key has its own tests.
+// The settings are those that docs/reference/policies.md#reloading calls certain. A start with another identity key has its own tests.
 func TestNoSettingReadmitsASpentQuota(t *testing.T) {
 	t.Parallel()
 	ipv4 := client{name: "ana", address: "203.0.113.9", issuer: "login"}

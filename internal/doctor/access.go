@@ -17,7 +17,7 @@ func (a Access) Findings() (found []Finding) {
 	warn := func(setting, problem, fix string) {
 		found = append(found, Finding{Level: Warning, Check: "tokens", Setting: setting, Problem: problem, Fix: fix})
 	}
-	const replace = "replace it with the output of " + generate + "; see docs/reference/access.md#replacing-a-token"
+	const replace = "replace it with the output of " + generate + "; see docs/reference/security.md#replacing-a-token"
 	for i, token := range a.CheckTokens {
 		setting := fmt.Sprintf("http.check_tokens[%d]", i)
 		if slices.Contains(a.AdminTokens, token) {

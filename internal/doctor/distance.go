@@ -31,6 +31,6 @@ func distantMembers(members []Member) []Finding {
 		Problem: fmt.Sprintf("checks are delayed: a round trip from %s should take at most %v, but takes up to %v",
 			self, NearRoundTrip, farthest.Round(time.Millisecond)),
 		Fix: "remove any proxy between the nodes; if they are in several regions, run one cluster in each, " +
-			"and list only that region's nodes in cluster.join (Options.Join in Go); see docs/guides/regions.md",
+			"and list only that region's nodes in cluster.join (Options.Join in Go); see docs/guides/recipes.md#limit-across-regions",
 	}}
 }

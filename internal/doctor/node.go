@@ -49,17 +49,17 @@ func (n Node) secretFindings() (found []Finding) {
 	add := func(level, setting, problem, fix string) {
 		found = append(found, Finding{Level: level, Check: "secret", Setting: setting, Problem: problem, Fix: fix})
 	}
-	const rotation = "docs/reference/privacy.md#rotating-the-secret"
+	const rotation = "docs/reference/security.md#rotating-the-secret"
 	if n.Sealed && n.IdentityKey == "" {
 		add(Warning, "cluster.secret",
 			"the node has tokens but no secret, so receipts and concurrency leases can be forged, and no other node can join",
-			"set cluster.secret to the output of "+generate+"; to keep existing counts, see docs/reference/access.md#tokens-need-a-cluster-secret")
+			"set cluster.secret to the output of "+generate+"; to keep existing counts, see docs/reference/security.md#the-clusters-secret")
 	}
 	if n.Secret == "" && !n.Alone && !n.Sealed {
 		add(Warning, "cluster.secret",
 			"the cluster has no secret, so any process that reaches the gossip port can join it",
 			"give every node the same cluster.secret (Options.Secret in Go) from "+generate+
-				"; to keep existing counts, see docs/reference/access.md#tokens-need-a-cluster-secret")
+				"; to keep existing counts, see docs/reference/security.md#the-clusters-secret")
 	}
 	if guessable(n.Secret) {
 		add(Warning, "cluster.secret",
@@ -76,7 +76,7 @@ func (n Node) secretFindings() (found []Finding) {
 	if n.PublicIdentity || guessable(n.IdentityKey) {
 		add(Warning, "cluster.identity_key",
 			"the identity key is public or easy to guess, so receipts and concurrency leases can be forged",
-			"replace it with the output of "+generate+", which starts all counts from zero; see docs/reference/privacy.md#changing-the-identity-key")
+			"replace it with the output of "+generate+", which starts all counts from zero; see docs/reference/security.md#changing-the-identity-key")
 	}
 	return found
 }

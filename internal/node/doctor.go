@@ -132,7 +132,7 @@ func (n *Node) failedConditions() (found []doctor.Finding) {
 		case c.Name == "data_dir" && n.data.HasOtherKey():
 			f := doctor.Condition(c.Name, c.Detail)
 			f.Setting = "cluster.identity_key"
-			f.Fix = "give all nodes the identity key that wrote the data; see docs/reference/data.md#another-identity-key"
+			f.Fix = "give all nodes the identity key that wrote the data; see docs/reference/failures.md#another-identity-key"
 			found = append(found, f)
 		case c.Name == "peers" && !c.OK:
 			f := doctor.Condition(c.Name, c.Detail)

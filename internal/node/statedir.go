@@ -46,7 +46,7 @@ func (n *Node) openSaved() *store.Dir {
 	knowsKey := slices.ContainsFunc(earlier, func(e os.DirEntry) bool { return e.Name() == folder })
 	if len(earlier) > 0 && !knowsKey {
 		o.Logger.Warn("the counts and run-time overrides of earlier runs have another identity key, so they do not apply; "+
-			"to get them back, see docs/reference/data.md#another-identity-key", "dir", o.StateDir)
+			"to get them back, see docs/reference/failures.md#another-identity-key", "dir", o.StateDir)
 	}
 	return dir
 }

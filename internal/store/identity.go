@@ -240,7 +240,7 @@ func (key Key) advice(r identityRecord) string {
 		fix = "undo the edit, or set cluster.identity_key to its previous value, or to the previous cluster.secret if it was unset " +
 			"(`murmurate config identity-key` prints it for the previous configuration)"
 	}
-	return fix + "; to start afresh instead, use an empty data directory; see docs/reference/data.md#another-identity-key"
+	return fix + "; to start afresh instead, use an empty data directory; see docs/reference/failures.md#another-identity-key"
 }
 
 // difference names what may have changed since r was written.

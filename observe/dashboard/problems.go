@@ -20,7 +20,7 @@ const (
 )
 
 // explanations are in the order of the report. In a summary, NODES stands for the members that
-// have the fault, and {one|many} for a word that depends on their number. docs/runbook.md has
+// have the fault, and {one|many} for a word that depends on their number. docs/troubleshooting.md has
 // the long form of each.
 var explanations = []struct {
 	fault                     activity.Fault

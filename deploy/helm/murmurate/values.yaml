@@ -125,7 +125,7 @@ shutdownDelaySeconds: 5
 # grace period is the sum of both, plus 5 seconds.
 shutdownTimeoutSeconds: 20
 
-# A node sizes its table from the memory limit (docs/reference/resources.md). There is no
+# A node sizes its table from the memory limit (docs/reference/failures.md#memory). There is no
 # CPU limit, because a throttled node delays the checks of its keys.
 resources:
   requests:

@@ -2,7 +2,7 @@ package replay
 
 import "time"
 
-// Report is the result of a replay. Its JSON form is described in docs/guides/replay.md.
+// Report is the result of a replay. Its JSON form is described in docs/guides/choosing-limits.md#replay-the-logs.
 type Report struct {
 	Requests int64 `json:"requests"`
 	Result

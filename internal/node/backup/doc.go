@@ -1,5 +1,5 @@
 // Package backup copies a live cluster's quotas, receipts and run-time overrides to a file, and merges
-// such a file into a cluster. docs/guides/backup.md states the rules.
+// such a file into a cluster. docs/guides/operations.md#backups states the rules.
 //
 // The node that is asked coordinates. It asks every owner which partitions it has complete
 // counts of, and goes on only when each partition has exactly one such owner (owners.go).

@@ -1,4 +1,4 @@
-// Package usage lists what the keys of a policy have used, and erases keys. docs/reference/usage.md
+// Package usage lists what the keys of a policy have used, and erases keys. docs/reference/billing.md#usage
 // states the rules.
 //
 // The node that is asked turns the query into a selection (query.go), and asks all owners for a range

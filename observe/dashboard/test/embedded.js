@@ -1,4 +1,4 @@
-// A daemon in the client role joins three embedded nodes, as in docs/guides/denied.md. TestDeployDashboardOfEmbeddedFleet
+// A daemon in the client role joins three embedded nodes, as in docs/troubleshooting.md#a-user-is-denied. TestDeployDashboardOfEmbeddedFleet
 // in e2e/deploy runs those, and has had them deny one user.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
