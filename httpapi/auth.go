@@ -29,7 +29,7 @@ var (
 	errInvalidGatewayToken = response.NewProblem(http.StatusUnauthorized, "invalid token: send one of http.check_tokens, or of http.tokens")
 
 	errCheckTokenOnly = response.NewProblem(http.StatusForbidden,
-		"a check token does not permit administration: send one of http.auth_tokens")
+		"a check token does not permit administration: send one of http.auth_tokens, or one of http.tokens with another role")
 	errNoAdminTokens = response.NewProblem(http.StatusForbidden,
 		"administration is disabled because no admin token is configured: set http.auth_tokens and send one as Authorization: Bearer TOKEN")
 	errAdminElsewhere = response.NewProblem(http.StatusForbidden,

@@ -51,7 +51,7 @@ func (m *Membership) checkNameConflictLocked(now time.Time, boots []boot) bool {
 	m.probeLocked(rival, now)
 	switch {
 	case r.probe.Reachable():
-		m.failLocked(fmt.Errorf("%w: %q is running at %s; give this node another with node.name or --name", cluster.ErrDuplicate, m.self.ID, rival.Address))
+		m.failLocked(fmt.Errorf("%w: %q is running at %s; give this node another with node.name or --name (Options.Name in Go)", cluster.ErrDuplicate, m.self.ID, rival.Address))
 	case now.Sub(r.since) >= probeTimeout:
 		r.dead[rival.name] = true
 		r.endProbe()
@@ -118,7 +118,7 @@ func (m *Membership) checkSupersededLocked(now time.Time, boots []boot) bool {
 		// whose clock was ahead. This node then reclaims its entry when gossip declares that run dead.
 		m.probeLocked(b, now)
 		if now.Sub(r.since) >= supersededTimeout && r.probe.Reachable() {
-			m.failLocked(fmt.Errorf("%w: %q has been replaced by the node at %s; give one of them another with node.name or --name", cluster.ErrDuplicate, m.self.ID, b.Address))
+			m.failLocked(fmt.Errorf("%w: %q has been replaced by the node at %s; give one of them another with node.name or --name (Options.Name in Go)", cluster.ErrDuplicate, m.self.ID, b.Address))
 			return false
 		}
 		return true
