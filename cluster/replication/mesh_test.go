@@ -54,6 +54,8 @@ type meshNode struct {
 	*Driver
 	owner *Owner
 	disk  *memoryDisk
+	// isolated loses all messages from and to this node while it is set.
+	isolated atomic.Bool
 }
 
 // inMesh runs test in a bubble with a cluster of the named nodes.
@@ -136,9 +138,13 @@ func (p *meshPeer) Post(_ context.Context, _ time.Time, message []byte) ([]byte,
 	return p.carry(message)
 }
 
+func (p *meshPeer) isCut() bool {
+	return p.mesh.split.Load() || p.from.isolated.Load() || p.to.isolated.Load()
+}
+
 // Send reports false during a split, as a session soon does.
 func (p *meshPeer) Send(message []byte, _ time.Duration) bool {
-	if p.mesh.split.Load() {
+	if p.isCut() {
 		return false
 	}
 	if lose := p.mesh.loseOneWay.Load(); lose == nil || !(*lose)(message) {
@@ -166,7 +172,7 @@ func (p *meshPeer) carry(message []byte) ([]byte, error) {
 		}
 	}
 	time.Sleep(oneWay)
-	if p.mesh.split.Load() {
+	if p.isCut() {
 		return nil, errLost
 	}
 	if handling := p.mesh.handling.Load(); handling != nil {

@@ -79,3 +79,43 @@ func TestSidesThatMeetGoOnFromTheirCounts(t *testing.T) {
 		}
 	})
 }
+
+
+// Some partitions have their only copies on d and e. When those return, the other nodes have a lease and
+// all their own partitions, but must not count as ready until the counts have been merged.
+func TestNodesAreNotSettledWhileLostCountsReturn(t *testing.T) {
+	t.Parallel()
+	inMesh(t, []string{"a", "b", "c", "d", "e"}, func(m *mesh) {
+		isolate := func(on bool) {
+			m.nodes["d"].isolated.Store(on)
+			m.nodes["e"].isolated.Store(on)
+		}
+		isolate(true)
+		time.Sleep(3 * time.Second)
+		m.handling.Store(new(func(*meshNode, int) time.Duration { return 2 * time.Millisecond }))
+		isolate(false)
+
+		a := m.nodes["a"]
+		waitedOnlyForMerge := false
+		for range 1000 {
+			time.Sleep(2 * time.Millisecond)
+			a.mu.Lock()
+			p := a.machine.Progress()
+			settled := a.settledLocked()
+			leased := a.authorityLocked().leased(a.now())
+			a.mu.Unlock()
+			if p.Merging && settled {
+				m.t.Fatal("a is settled during the merge")
+			}
+			waitedOnlyForMerge = waitedOnlyForMerge || (p.Merging && p.Recovered && p.Incoming == 0 && leased)
+		}
+		if !waitedOnlyForMerge {
+			m.t.Error("a never waited only for the merge")
+		}
+
+		time.Sleep(5 * time.Second)
+		if !a.Settled() {
+			m.t.Error("a is not settled after the merge")
+		}
+	})
+}
