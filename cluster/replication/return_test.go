@@ -80,7 +80,6 @@ func TestSidesThatMeetGoOnFromTheirCounts(t *testing.T) {
 	})
 }
 
-
 // Some partitions have their only copies on d and e. When those return, the other nodes have a lease and
 // all their own partitions, but must not count as ready until the counts have been merged.
 func TestNodesAreNotSettledWhileLostCountsReturn(t *testing.T) {
