@@ -33,6 +33,7 @@ type leakChecked struct{ *testing.M }
 
 func (l leakChecked) Run() int {
 	testkit.RaiseParallelism()
+	testkit.TuneForClusters() // a busy disk can take longer for a sync than a check may wait
 	return testkit.RunChecked(l.M)
 }
 
