@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/keyspace"
@@ -38,7 +39,7 @@ func (v *valueTable) wait(d time.Duration) *valueTable {
 
 func (v *valueTable) run(key uint64, f valueFunc) error {
 	call := limiter.NewExecute(counterKey.Lo, &keyspace.Program{Keys: []uint64{key}, Runner: f})
-	return new(keyspace.Turns).Finish(call.Program, 0, time.Hour, func() error { return v.Do(v.now, &call, make([]limiter.Result, 1)) })
+	return new(cluster.ProgramTurns).Finish(call.Program, 0, time.Hour, func() error { return v.Do(v.now, &call, make([]limiter.Result, 1)) })
 }
 
 func (v *valueTable) trySet(key uint64, to keyspace.Value) error {

@@ -43,7 +43,7 @@ type Owner struct {
 	ledger *ledger.Runner
 	share  *share.Share
 	hot    *hotkey.Cache // nil: there are no hot keys
-	turns  keyspace.Turns
+	turns  cluster.ProgramTurns
 }
 
 // NewOwner returns an Owner.

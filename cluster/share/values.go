@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/timing"
 	"github.com/murmurate/murmurate/limiter"
@@ -19,7 +20,7 @@ type valueCopies struct {
 	mu    sync.Mutex
 	table *limiter.Table // nil until the first outage
 	inUse [ring.Partitions]atomic.Bool
-	turns keyspace.Turns
+	turns cluster.ProgramTurns
 }
 
 // A note is a fact about a key that expires. It is stored in the table of copies as a value of its

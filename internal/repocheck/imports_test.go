@@ -169,9 +169,6 @@ func TestPurePackagesStartNothing(t *testing.T) {
 	clocks := []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}
 	for _, dir := range pure {
 		for _, file := range goFiles(t, dir) {
-			if filepath.ToSlash(file) == "limiter/keyspace/run.go" { // it bounds the real time that a script takes
-				continue
-			}
 			fset := token.NewFileSet()
 			parsed, err := parser.ParseFile(fset, file, nil, 0)
 			if err != nil {

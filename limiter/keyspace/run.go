@@ -2,12 +2,11 @@ package keyspace
 
 import (
 	"slices"
-	"sync"
 	"time"
 )
 
 // Step brings p to an outcome without blocking, given the current value of each key. The table calls
-// it with its lock held, and stores p.Values if p.Status is then Done. After Busy, see [Turns.Finish].
+// it with its lock held, and stores p.Values if p.Status is then Done. After Busy, see [Program.RunUnlocked].
 func (p *Program) Step(now int64, load func(key uint64) Value) {
 	ranUnlocked := p.Status == computed
 	wrote := ranUnlocked && !slices.Equal(p.Values, p.Loaded)
@@ -44,6 +43,16 @@ func (p *Program) Step(now int64, load func(key uint64) Value) {
 	}
 }
 
+// RunUnlocked runs a Busy program without the table's lock, and reports whether it has finished in
+// time. The caller must then submit p to the table again, which stores the run unless the keys have changed.
+func (p *Program) RunUnlocked(within time.Duration) (finished bool) {
+	finished = p.run(within)
+	if finished {
+		p.Status = computed
+	}
+	return finished
+}
+
 // run discards the effects of any earlier run, and runs p from its loaded values.
 func (p *Program) run(within time.Duration) (finished bool) {
 	p.Values = append(p.Values[:0], p.Loaded...)
@@ -59,76 +68,5 @@ func (p *Program) ReleaseTrees() {
 	}
 	for i := range p.Loaded {
 		p.Loaded[i].Tree = nil
-	}
-}
-
-// Turns lets slow programs with the same tag run one after another, so that they do not keep
-// discarding each other's work. The zero value is ready for use.
-type Turns struct {
-	mu    sync.Mutex
-	byTag map[uint64]*turn
-}
-
-type turn struct {
-	held  chan struct{} // has an element while a program runs
-	users int           // programs that run or wait
-}
-
-// Finish runs a Busy program without the table's lock, and leaves it Busy if that takes longer than
-// within. step must submit p to the table again. Finish returns the first error of step, after
-// which p has changed nothing.
-func (t *Turns) Finish(p *Program, tag uint64, within time.Duration, step func() error) error {
-	deadline := time.Now().Add(within)
-	defer p.ReleaseTrees()
-
-	turn := t.join(tag)
-	defer t.leave(tag, turn)
-	select {
-	case turn.held <- struct{}{}:
-		defer func() { <-turn.held }()
-	case <-time.After(within):
-		return nil
-	}
-
-	for {
-		// The first step loads what the previous turn has written. Each later one stores the run
-		// before it, or loads the keys again if they have changed.
-		if err := step(); err != nil {
-			p.Status = Busy
-			return err
-		}
-		left := time.Until(deadline)
-		if p.Status != Busy || left <= 0 {
-			return nil
-		}
-
-		finished := p.run(left)
-		if !finished {
-			return nil
-		}
-		p.Status = computed
-	}
-}
-
-// join returns the turn of a tag, which is kept until all its users have called leave.
-func (t *Turns) join(tag uint64) *turn {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byTag == nil {
-		t.byTag = make(map[uint64]*turn)
-	}
-	if t.byTag[tag] == nil {
-		t.byTag[tag] = &turn{held: make(chan struct{}, 1)}
-	}
-	t.byTag[tag].users++
-	return t.byTag[tag]
-}
-
-func (t *Turns) leave(tag uint64, turn *turn) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	turn.users--
-	if turn.users == 0 {
-		delete(t.byTag, tag)
 	}
 }
