@@ -215,7 +215,9 @@ func (g *group) drained() bool {
 	if !g.settled() {
 		return false
 	}
-	for i := range g.partitions {
+
+	// This runs at every step of a handoff, which begins with the first partition. So the search begins with the last.
+	for i := len(g.partitions) - 1; i >= 0; i-- {
 		if p := &g.partitions[i]; p.Role != None || p.stray != nil {
 			return false
 		}

@@ -87,7 +87,7 @@ func (g *group) copying() bool {
 	if !g.joined() {
 		return false
 	}
-	for i := range g.partitions {
+	for i := len(g.partitions) - 1; i >= 0; i-- { // the last ones are copied last
 		p := &g.partitions[i]
 		if p.Role == Owner && (p.target != g.self.ID || len(p.offers) > 0 || !p.inSync()) {
 			return true
