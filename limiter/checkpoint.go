@@ -25,6 +25,7 @@ func (t *Table) Checkpoint(now Instant, partition int) (state []byte) {
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
 	p := s.pack(now, t.partitions.matcher(partition))
+	defer p.recycle()
 	s.mu.Unlock()
 
 	p.holds = nil

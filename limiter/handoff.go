@@ -15,6 +15,19 @@ func (t *Table) Withdraw(now Instant, partition int) (state []byte) {
 	})
 }
 
+// Discard closes a partition and removes its contents like [Table.Withdraw], but does not encode them.
+func (t *Table) Discard(partition int) {
+	if !t.partitions.exists(partition) {
+		return
+	}
+
+	s := t.shard(uint(partition))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t.partitions.set(uint(partition), false)
+	s.discard(t.partitions.matcher(partition))
+}
+
 // encodePartition encodes a partition without the given counters. It calls after while it
 // still holds the lock under which it read the partition.
 func (t *Table) encodePartition(now Instant, partition int, without []CounterID, after func(s *shard, match func(lo uint64) bool)) []byte {
@@ -28,6 +41,7 @@ func (t *Table) encodePartition(now Instant, partition int, without []CounterID,
 	now = t.advance(s, now.clamp())
 	s.sweepHolds(now) // turns expired loans into charges
 	p := s.pack(now, match)
+	defer p.recycle()
 	after(s, match)
 	s.mu.Unlock()
 

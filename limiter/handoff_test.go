@@ -36,6 +36,28 @@ func TestClosedPartitions(t *testing.T) {
 	}
 }
 
+func TestDiscardRemovesOnlyItsPartition(t *testing.T) {
+	t.Parallel()
+	const subjects = 200
+	table := limiter.NewTestTable(limiter.TableOptions{Partitions: testPartitions, MaxKeys: subjects})
+	discarded := partitionOf(testSubject)
+	remain := 0
+	do(t, table, epoch, callOf(limiter.Take, testSubject, perHour(5), 1))
+	for i := range uint64(subjects - 1) {
+		subject := limiter.Subject{Hi: i, Lo: i * 0x9e3779b97f4a7c15}
+		do(t, table, epoch, callOf(limiter.Take, subject, perHour(5), 1))
+		if partitionOf(subject) != discarded {
+			remain++
+		}
+	}
+
+	table.Discard(discarded)
+	table.Discard(testPartitions) // does not exist
+	if table.Has(discarded) || table.Len() != remain {
+		t.Errorf("open: %t, with %d counters; want closed, with %d", table.Has(discarded), table.Len(), remain)
+	}
+}
+
 // A counter that was restored from a backup merges with one from a handoff, and the higher count
 // wins.
 func TestDepositMergesWithRestoredCounter(t *testing.T) {

@@ -207,9 +207,9 @@ func (t *Table) flushChanges(now Instant, s *shard, f *FlushOptions, buffers *ch
 }
 
 // Update applies a state to the replica of a partition, which must be closed and stays
-// closed. A state from [Table.Copy] replaces the whole partition. A state from
-// [Table.Changed] overwrites only the entries that it contains, so applying it twice is
-// harmless.
+// closed. A state from [Table.Copy] replaces the whole partition, and leaves it without
+// pending changes. A state from [Table.Changed] overwrites only the entries that it contains,
+// so applying it twice is harmless.
 //
 // Update may take the table beyond MaxKeys. It returns [ErrOpen] if the partition is open
 // and [ErrState] if the state is invalid, and then changes nothing.
@@ -243,11 +243,16 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 		return ErrOpen
 	}
 
-	if p.incremental {
-		s.discardReplaced(p)
-	} else {
-		s.discard(t.partitions.matcher(partition))
+	if !p.incremental {
+		match := t.partitions.matcher(partition)
+		s.discard(match)
+		s.merge(now, uint(partition), p)
+		// If this table becomes the owner, its replicas start from a whole state too.
+		s.forgetChanges(match)
+		return nil
 	}
+
+	s.discardReplaced(p)
 	s.merge(now, uint(partition), p)
 	s.applyEdits(now, p)
 	if len(p.edits) > 0 {

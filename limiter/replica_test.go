@@ -54,6 +54,13 @@ func TestChangedReportsEachChangeOnce(t *testing.T) {
 		{func() { take(t, table, l, time.Hour, 5); table.Changed(limiter.At(epoch), nil) }, 0},
 		{func() { table.Sweep(limiter.At(epoch+int64(9*time.Hour)), 1000) }, 0},
 		{func() { take(t, table, l, 9*time.Hour, 5); table.Withdraw(limiter.At(epoch), p) }, 0},
+		{func() { table.Open(p); take(t, table, l, 9*time.Hour, 5); table.Discard(p) }, 0},
+		{func() { table.Open(p); take(t, table, l, 9*time.Hour, 5) }, 1},
+		{func() { // a replica becomes the owner
+			whole := table.Withdraw(limiter.At(epoch), p)
+			testkit.Must(t, table.Update(limiter.At(epoch), p, whole))
+			table.Open(p)
+		}, 0},
 	} {
 		step.do()
 		if got := changed(0); got != step.want {

@@ -39,7 +39,8 @@ type snapshot struct {
 	earlierCounters bool // see reader.earlierCounters
 }
 
-// snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
+// snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call, and a
+// handoff packs several for each partition.
 var snapshotPool = sync.Pool{New: func() any { return new(snapshot) }}
 
 // reset empties p, keeping only the capacity of p.cells, p.values and p.edits.
@@ -117,9 +118,9 @@ type settledCharge struct {
 	inline bool
 }
 
-// pack returns a snapshot of the live state of the subjects that match selects.
+// pack returns a snapshot of the live state of the subjects that match selects. The caller recycles it.
 func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
-	p := new(snapshot)
+	p := snapshotPool.Get().(*snapshot)
 	for i := range s.cells.len() {
 		if s.cells.full(i) && match(s.cells.at(i).id.lo) {
 			s.packCell(now, s.cells.at(i), p)

@@ -63,9 +63,9 @@ func (hs *holdings) adoptChangesLocked(now limiter.Instant, p int) {
 
 // forgetChangesLocked drops a partition's changed counters after its stray in the primary scope has been
 // discarded. A node that is still apart keeps them for the merge that is yet to come.
-func (hs *holdings) forgetChangesLocked(now limiter.Instant, p int) {
+func (hs *holdings) forgetChangesLocked(p int) {
 	if hs.changedApart != nil && !hs.published.Load().Apart(ownership.Primary) {
-		hs.changedApart.Withdraw(now, p)
+		hs.changedApart.Discard(p)
 	}
 }
 

@@ -149,7 +149,7 @@ func (hs *holdings) gatherLocked(p int, config *ownership.Config) (changed bool)
 		hs.importLocked(now, p, provisional, primary)
 	}
 	if hs.lineages[p].restored {
-		primary.withdraw(now, p) // or the next run would take a checkpoint for the counts at this stop
+		primary.discard(p) // or the next run would take a checkpoint for the counts at this stop
 	}
 	if primary.in[p] == nowhere && !h.hasStray {
 		return false

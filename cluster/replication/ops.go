@@ -87,10 +87,10 @@ func (hs *holdings) applyOpLocked(op ownership.Op, in input, counters *payload) 
 			forTable = hs.countersToMergeLocked(now, merge, counters)
 		}
 		if op.Kind == ownership.OpDiscard && op.Scope == ownership.Primary {
-			hs.forgetChangesLocked(now, p)
+			hs.forgetChangesLocked(p)
 		}
 		if op.Kind == ownership.OpDemote && op.Scope == ownership.Primary && restored {
-			t.withdraw(now, p) // any gap would take the stray's higher counts, but an offer is judged
+			t.discard(p) // any gap would take the stray's higher counts, but an offer is judged
 		}
 		if op.Kind == ownership.OpImport {
 			hs.importLocked(now, p, other, t)
@@ -143,13 +143,13 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	case ownership.OpLabel:
 		return t.relabel(now, op, counters, transferred)
 	case ownership.OpDrop:
-		t.withdraw(now, p)
+		t.discard(p)
 	case ownership.OpDemote:
 		t.addStray(now, p, t.withdraw(now, p))
 	case ownership.OpDiscard:
 		h.hasStray = false
 		h.imported = false
-		t.spare(&t.strays).Withdraw(now, p)
+		t.spare(&t.strays).Discard(p)
 	case ownership.OpImport:
 		h.imported = true
 	}

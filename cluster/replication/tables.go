@@ -165,15 +165,16 @@ func (t *tables) withdraw(now limiter.Instant, p int) []byte {
 	return state
 }
 
-// store replaces the copy of a closed partition with a whole state, or updates it with changes.
+// discard removes the copy of a partition.
+func (t *tables) discard(p int) {
+	t.copyTable(p).Discard(p)
+	t.in[p] = nowhere
+}
+
+// store replaces the copy of a closed partition with a whole state.
 func (t *tables) store(now limiter.Instant, p int, at location, state []byte) error {
 	t.move(now, p, at)
-	err := t.copyTable(p).Update(now, p, state)
-	if at == inOwned && t.tracking {
-		// Copy clears the partition's pending changes. These counters need not go to the replicas.
-		t.owned.Copy(now, p)
-	}
-	return err
+	return t.copyTable(p).Update(now, p, state)
 }
 
 // move brings the copy of a closed partition into a table.

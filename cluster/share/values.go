@@ -71,7 +71,7 @@ func (s *Share) dropCopies(subject limiter.Subject) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.table.Withdraw(s.clock.Now(), p)
+	c.table.Discard(p)
 	c.table.Open(p)
 	c.inUse[p].Store(false)
 }
